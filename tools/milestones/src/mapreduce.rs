@@ -39,7 +39,7 @@ pub(crate) const JOBS: &[Milestone] = &[
             Rule {
                 id: "mr-map-once",
                 purpose: Purpose::Progress,
-                statement: "A finished task is not handed out again.",
+                statement: "A finished map task is not handed out again.",
                 tests: &["TestMapOnce"],
             },
         ],
@@ -89,14 +89,20 @@ pub(crate) const JOBS: &[Milestone] = &[
                 statement: "Every map task sends a key to the same reduce task.",
                 tests: &["TestFewWords"],
             },
+            Rule {
+                id: "mr-reduce-once",
+                purpose: Purpose::Advice,
+                statement: "A finished reduce task is not handed out again.",
+                tests: &["TestReduceOnce"],
+            },
         ],
     },
     Milestone {
         title: "Several workers share a job",
         task: "Give each worker a different task, so that they run at the same time. A worker for \
-               which there is no task yet must wait, and neither exit nor start a reduce task \
-               before every map task has been reported. All workers must agree on the reduce task \
-               of a key.",
+               which there is no task yet must wait without holding up the others, and neither \
+               exit nor start a reduce task before every map task has been reported. All workers \
+               must agree on the reduce task of a key.",
         section: "share-the-work",
         rules: &[
             Rule {
@@ -108,8 +114,14 @@ pub(crate) const JOBS: &[Milestone] = &[
             Rule {
                 id: "mr-one-worker-per-task",
                 purpose: Purpose::CourseTests,
-                statement: "A task that has just begun is not given to a second worker.",
+                statement: "A map task that has just begun is not given to a second worker.",
                 tests: &["TestRunningTask"],
+            },
+            Rule {
+                id: "mr-keep-answering",
+                purpose: Purpose::Progress,
+                statement: "A worker that waits for a task does not hold up the others' reports.",
+                tests: &["TestWaitingWorker", "TestWaitingReducer"],
             },
             Rule {
                 id: "mr-idle-waits",
@@ -124,14 +136,20 @@ pub(crate) const JOBS: &[Milestone] = &[
                 statement: "All workers agree on the reduce task of a key.",
                 tests: &["TestSharedJob"],
             },
+            Rule {
+                id: "mr-one-worker-per-reduce",
+                purpose: Purpose::Advice,
+                statement: "A reduce task that has just begun is not given to a second worker.",
+                tests: &["TestRunningReduce"],
+            },
         ],
     },
     Milestone {
         title: "A silent worker's task is reassigned",
         task: "If a map or reduce task has not been reported after ten seconds, give it to \
                another worker, but leave a task of five seconds alone. The first worker may still \
-               finish, so a late or second report must do no harm, and a finished file must not \
-               be rewritten in place.",
+               finish, so a late, second or lost report must do no harm. A finished file must not \
+               be rewritten in place, on whichever file system the job runs.",
         section: "reassign-a-task",
         rules: &[
             Rule {
@@ -144,7 +162,7 @@ pub(crate) const JOBS: &[Milestone] = &[
             Rule {
                 id: "mr-not-too-early",
                 purpose: Purpose::CourseTests,
-                statement: "A task that takes up to five seconds is not reassigned.",
+                statement: "A map task that takes up to five seconds is not reassigned.",
                 tests: &["TestSlowTasks"],
             },
             Rule {
@@ -157,13 +175,38 @@ pub(crate) const JOBS: &[Milestone] = &[
                 id: "mr-second-report",
                 purpose: Purpose::Safety,
                 statement: "A second report of a task changes nothing.",
-                tests: &["TestSecondReport"],
+                tests: &["TestSecondReport", "TestSecondMapReport"],
             },
             Rule {
                 id: "mr-no-rewrite",
                 purpose: Purpose::Safety,
                 statement: "A finished file is never rewritten in place.",
                 tests: &["TestRepeatedMap", "TestRepeatedReduce"],
+            },
+            Rule {
+                id: "mr-lost-report",
+                purpose: Purpose::Safety,
+                statement: "A task can be repeated even if its first worker has written its \
+                            output.",
+                tests: &["TestLostMapReport", "TestLostReduceReport"],
+            },
+            Rule {
+                id: "mr-same-file-system",
+                purpose: Purpose::Progress,
+                statement: "A job also runs on another file system than the temporary directory.",
+                tests: &["TestOtherFileSystem"],
+            },
+            Rule {
+                id: "mr-reduce-not-too-early",
+                purpose: Purpose::Advice,
+                statement: "A reduce task that takes up to five seconds is not reassigned.",
+                tests: &["TestSlowReduce"],
+            },
+            Rule {
+                id: "mr-restart-timeout",
+                purpose: Purpose::Advice,
+                statement: "The ten seconds start again when a task is reassigned.",
+                tests: &["TestSecondMapStall", "TestSecondReduceStall"],
             },
         ],
     },
@@ -176,7 +219,7 @@ pub(crate) const JOBS: &[Milestone] = &[
             id: "mr-repeated-crashes",
             purpose: Purpose::Progress,
             statement: "A task is reassigned as often as its workers crash.",
-            tests: &["TestTwoCrashes"],
+            tests: &["TestTwoCrashes", "TestTwoReduceCrashes"],
         }],
     },
 ];

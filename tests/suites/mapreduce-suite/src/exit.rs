@@ -28,7 +28,7 @@ impl<'a> ExpectedExit<'a> {
     #[track_caller]
     pub(super) fn check(self, rig: &JobHarness, process: &Process, status: Option<ExitStatus>) {
         if let Some(difference) = self.describe_difference(status, &process.output()) {
-            rig.check(false, &format!("--- {} {difference}", process.program()));
+            rig.check(false, &format!("--- {} {difference}", process.name()));
         }
     }
 

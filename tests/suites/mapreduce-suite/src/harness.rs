@@ -3,7 +3,7 @@
 
 use std::{
     env,
-    ffi::{OsStr, OsString},
+    ffi::OsStr,
     fmt::Display,
     fs,
     os::unix::fs::{MetadataExt, symlink},
@@ -14,6 +14,7 @@ use std::{
 use mapreduce::corpus;
 use protocol::{Failure, Section};
 use simulator::{Sim, StepGuard};
+use tokio::process::Command;
 
 use super::{
     interface::{COORDINATOR, SEQUENTIAL, WORKER},
@@ -70,20 +71,13 @@ impl JobHarness {
     }
 
     fn in_folder(sim: &Sim, name: &'static str, root: TestFolder) -> Self {
-        fs::create_dir(root.path().join("mr-tmp")).expect("a subdirectory can be made");
-        fs::create_dir(root.path().join("logs")).expect("a subdirectory can be made");
         if prints_script_lines(sim) {
             sim.begin_section(&format!("*** Starting {name} test."));
         }
         let started = ProcessList::default();
-        let (reported, clock) = (started.clone(), sim.clone());
-        let folder = root.path().to_owned();
-        // The reporter is called only when the test fails.
-        sim.set_server_state_reporter(move || {
-            let kept = test_folder::keep(&folder)
-                .map(|()| format!("the job's files and logs are kept in {}", folder.display()));
-            reported.report(&clock).into_iter().chain(kept).collect()
-        });
+        prepare_folder(sim, &started, root.path());
+        let (traced, clock) = (started.clone(), sim.clone());
+        sim.add_event_source(move || traced.timeline(&clock));
         let counted = started.clone();
         sim.set_work_done_reporter(move || counted.describe_job_progress());
         let worker_panics =
@@ -98,6 +92,12 @@ impl JobHarness {
             worker_panics,
             panics: PanicRecord::default(),
         }
+    }
+
+    /// Runs all further jobs in `root`, and removes the files of the earlier ones.
+    pub(super) fn move_to(&mut self, root: TestFolder) {
+        prepare_folder(&self.sim, &self.started, root.path());
+        self.root = root;
     }
 
     /// Lets workers end with a panic. This is for extra tests that apply to any design, and that
@@ -136,13 +136,8 @@ impl JobHarness {
         };
         let has_journal =
             program == COORDINATOR && !arguments.iter().any(|argument| is_named(&argument));
-        self.start_with_log_file(
-            &programs_directory().join(program),
-            folder,
-            has_journal,
-            None,
-            arguments,
-        )
+        let command = lab_command(program, arguments, folder);
+        self.start_command(command, program, has_journal, None)
     }
 
     /// Starts a program of the lab after a shell command that sets up limits or signals, such as
@@ -154,36 +149,40 @@ impl JobHarness {
         arguments: &[impl AsRef<OsStr>],
     ) -> Process {
         let script = format!("{order} exec \"$0\" \"$@\"");
-        let program = programs_directory().join(program);
-        let mut all = vec!["-c".into(), script.into(), program.into_os_string()];
-        all.extend(arguments.iter().map(|argument| argument.as_ref().to_owned()));
-        self.start_with_log_file(Path::new("sh"), &self.working_directory(), false, None, &all)
+        let mut command = Command::new("sh");
+        command.args(["-c", &script]).arg(programs_directory().join(program)).args(arguments);
+        command.current_dir(self.working_directory());
+        self.start_command(command, program, false, None)
     }
 
-    /// Starts `program` in `folder`, with its output in a new log file. `numbered` is an
-    /// environment variable to set, with its numeric value.
-    fn start_with_log_file(
+    /// Starts a program of the lab with this numeric environment variable.
+    fn start_with_variable(
         &self,
-        program: &Path,
-        folder: &Path,
-        has_journal: bool,
-        numbered: Option<(&str, usize)>,
+        program: &str,
+        variable: (&str, usize),
         arguments: &[impl AsRef<OsStr>],
     ) -> Process {
-        let number = self.started.count();
-        let name = program.file_name().unwrap_or_default().to_string_lossy();
-        let log = self.root.path().join("logs").join(format!("{number:03}-{name}"));
-        let journal = has_journal.then(|| log.with_extension("journal"));
-        let arguments: Vec<OsString> =
-            arguments.iter().map(|argument| argument.as_ref().into()).collect();
+        let command = lab_command(program, arguments, &self.working_directory());
+        self.start_command(command, program, program == COORDINATOR, Some(variable))
+    }
+
+    /// Starts a command that runs `program`, with its output in a new log file.
+    fn start_command(
+        &self,
+        command: Command,
+        program: &str,
+        has_journal: bool,
+        variable: Option<(&str, usize)>,
+    ) -> Process {
         let panics = PanicReporter {
             sim: self.sim.clone(),
-            verdict: if name == WORKER { self.worker_panics } else { PanicVerdict::Failure },
+            verdict: if program == WORKER { self.worker_panics } else { PanicVerdict::Failure },
             processes: self.started.clone(),
             record: self.panics.clone(),
-            folder: folder.to_owned(),
+            folder: command.as_std().get_current_dir().expect("it has been set").to_owned(),
         };
-        Process::start(panics, program, &arguments, folder, (log, journal), numbered, &self.started)
+        let place = self.started.add(program, &self.root.path().join("logs"), has_journal);
+        Process::start(command, program, variable, place, panics)
     }
 
     /// Starts a new round, which is one of several jobs or cases in a test. If this round fails,
@@ -209,25 +208,13 @@ impl JobHarness {
     /// Starts a coordinator that may reassign a task after one second. A coordinator that ignores
     /// the variable `MR_TIMEOUT` waits the usual ten seconds.
     pub(super) fn coordinator_with_short_task_timeout(&self, files: &[String]) -> Process {
-        self.start_with_log_file(
-            &programs_directory().join(COORDINATOR),
-            &self.working_directory(),
-            true,
-            Some(("MR_TIMEOUT", 1)),
-            files,
-        )
+        self.start_with_variable(COORDINATOR, ("MR_TIMEOUT", 1), files)
     }
 
     /// Starts a worker that runs one task at a time, like the course's. It gets only the course's
     /// argument; the reference worker reads its thread count from the environment.
     pub fn start_single_threaded_worker(&self, app: &str) -> Process {
-        self.start_with_log_file(
-            &programs_directory().join(WORKER),
-            &self.working_directory(),
-            false,
-            Some(("MR_THREADS", 1)),
-            &[app],
-        )
+        self.start_with_variable(WORKER, ("MR_THREADS", 1), &[app])
     }
 
     /// Starts a worker that waits for the coordinator if it is not running yet.
@@ -248,14 +235,8 @@ impl JobHarness {
     /// that a worker that connects after the others have finished still learns that the job is
     /// over.
     pub async fn start_coordinator_expecting(&self, workers: usize) -> Process {
-        let program = programs_directory().join(COORDINATOR);
-        let coordinator = self.start_with_log_file(
-            &program,
-            &self.working_directory(),
-            true,
-            Some(("MR_WORKERS", workers)),
-            &self.files,
-        );
+        let coordinator =
+            self.start_with_variable(COORDINATOR, ("MR_WORKERS", workers), &self.files);
         tokio::time::sleep(WORKER_START_DELAY).await;
         coordinator
     }
@@ -389,11 +370,12 @@ impl JobHarness {
             if self.sim.checks().is_strict() {
                 self.check(
                     status.success(),
-                    &format!("--- a process ended with {status}: {}", worker.output()),
+                    &format!("--- {} ended with {status}: {}", worker.name(), worker.output()),
                 );
             } else if !status.success() {
                 let message = format!(
-                    "a process ended with {status}; after a successful job, every process should exit with 0"
+                    "{} ended with {status}; after a successful job, every process should exit with 0",
+                    worker.name()
                 );
                 self.sim.checks().report_warning("exit status", message);
             }
@@ -413,6 +395,27 @@ impl JobHarness {
             operations: 0,
         });
     }
+}
+
+/// Creates the subfolders of a test's folder, and arranges that it is kept if the test fails.
+fn prepare_folder(sim: &Sim, started: &ProcessList, folder: &Path) {
+    for name in ["mr-tmp", "logs"] {
+        fs::create_dir(folder.join(name)).expect("a subdirectory can be made");
+    }
+    let (reported, clock, folder) = (started.clone(), sim.clone(), folder.to_owned());
+    // The reporter is called only when the test fails.
+    sim.set_server_state_reporter(move || {
+        let kept = test_folder::keep(&folder)
+            .map(|()| format!("the job's files and logs are kept in {}", folder.display()));
+        reported.report(&clock).into_iter().chain(kept).collect()
+    });
+}
+
+/// Returns the command that runs a program of the lab in `folder`.
+fn lab_command(program: &str, arguments: &[impl AsRef<OsStr>], folder: &Path) -> Command {
+    let mut command = Command::new(programs_directory().join(program));
+    command.args(arguments).current_dir(folder);
+    command
 }
 
 /// Returns whether the test prints the same lines as the course's test script. The tests of Spring
@@ -456,7 +459,7 @@ fn create_temporary_folder() -> TestFolder {
 
 /// Creates a directory on a different file system from the system's temporary directory. Returns
 /// `None` if no such file system is writable.
-fn temp_dir_on_other_file_system() -> Option<TestFolder> {
+pub(super) fn temp_dir_on_other_file_system() -> Option<TestFolder> {
     let device = |folder: &Path| fs::metadata(folder).map(|metadata| metadata.dev()).ok();
     // Some programs look up the temporary directory, and others assume `/tmp`.
     let temporary = [env::temp_dir(), "/tmp".into()].map(|folder| device(&folder));

@@ -19,9 +19,11 @@ mod extra;
 mod faults;
 mod finished_files;
 mod harness;
+mod history;
 pub mod interface;
 #[cfg(feature = "inside")]
 mod limits;
+mod lossy_link;
 mod official;
 mod official_crash;
 #[cfg(feature = "inside")]
@@ -39,6 +41,7 @@ mod started;
 mod test_folder;
 #[cfg(feature = "inside")]
 mod texts;
+mod timeline;
 mod work;
 
 pub use compat::*;

@@ -1,11 +1,12 @@
 //! One process of a job.
 
 use std::{
-    ffi::{OsStr, OsString},
+    ffi::OsStr,
     fs::{self, File},
-    io::Write,
+    io::{self, Write},
+    os::fd::OwnedFd,
     path::{Path, PathBuf},
-    process::{ExitStatus, Stdio},
+    process::{self, ExitStatus, Stdio},
     time::Duration,
 };
 
@@ -23,10 +24,8 @@ use tokio::{
 };
 
 use super::{
-    harness::POLL_INTERVAL,
-    panic_verdict::PanicReporter,
-    panics::PanicDetector,
-    started::{ProcessHandle, ProcessList},
+    harness::POLL_INTERVAL, history::split_off_event, interface::SEQUENTIAL,
+    panic_verdict::PanicReporter, panics::PanicDetector, started::ProcessHandle,
 };
 
 const LISTEN_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -39,61 +38,64 @@ const LISTENING_FLAGS: &str = "00010000";
 pub struct Process {
     child: Child,
     place: ProcessHandle,
-    /// The task that reads standard error. It ends when the stream closes.
+    /// The task that reads the output. It ends when the stream closes.
     listener: Option<JoinHandle<()>>,
     program: String,
     pid: i32,
-    log: PathBuf,
 }
 
 impl Process {
+    /// Starts `command`, which runs the lab's `program`. `numbered` is an environment variable to
+    /// set, with its numeric value.
     pub(super) fn start(
-        panics: PanicReporter,
-        program: &Path,
-        arguments: &[OsString],
-        folder: &Path,
-        (log, journal): (PathBuf, Option<PathBuf>),
+        mut command: Command,
+        program: &str,
         numbered: Option<(&str, usize)>,
-        started: &ProcessList,
+        place: ProcessHandle,
+        panics: PanicReporter,
     ) -> Self {
-        let output = File::create(&log).expect("the log can be written");
-        let mut command = Command::new(program);
+        let log = File::create(place.log()).expect("the log can be written");
         // Use environment variables rather than options, because programs that do not support them
         // simply ignore them.
+        let journal = place.journal();
         set_or_remove_env_var(&mut command, "MR_JOURNAL", journal.as_deref().map(Path::as_os_str));
+        let timeline = (program != SEQUENTIAL).then_some(OsStr::new("1"));
+        set_or_remove_env_var(&mut command, "MR_TIMELINE", timeline);
         for name in ["MR_WORKERS", "MR_THREADS", "MR_TIMEOUT"] {
             let number =
                 numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
             set_or_remove_env_var(&mut command, name, number.as_deref().map(OsStr::new));
         }
-        let mut child = command
-            .args(arguments)
-            .current_dir(folder)
+        // With one pipe for both streams, all lines keep their order.
+        let (output, writer) = io::pipe().expect("a pipe can be made");
+        let child = command
             // A backtrace would hide the process's last message.
             .env_remove("RUST_BACKTRACE")
             .stdin(Stdio::null())
-            .stdout(output.try_clone().expect("the log can be shared"))
-            .stderr(Stdio::piped())
+            .stdout(writer.try_clone().expect("the pipe can be shared"))
+            .stderr(writer)
             .kill_on_drop(true)
             .spawn()
-            .unwrap_or_else(|error| {
-                panic!("cannot start {}: {error}; try `make test-1`", program.display())
-            });
+            .unwrap_or_else(|error| panic!("cannot start {program}: {error}; try `make test-1`"));
         let pid = child
             .id()
             .and_then(|id| i32::try_from(id).ok())
             .expect("a process that has just started has a PID");
-        let stderr = child.stderr.take().expect("standard error was set up as a pipe");
-        let name = program.file_name().unwrap_or_default().to_string_lossy();
-        let place = started.add(&name, pid, log.clone(), journal);
-        let listener =
-            Some(tokio::spawn(log_stderr_and_report_panics(stderr, output, panics, place.clone())));
-        Self { child, place, listener, program: name.into_owned(), pid, log }
+        place.record_pid(pid);
+        let output = ChildStderr::from_std(process::ChildStderr::from(OwnedFd::from(output)))
+            .expect("the runtime can watch a pipe");
+        let listener = Some(tokio::spawn(read_output(output, log, panics, place.clone())));
+        Self { child, place, listener, program: program.to_owned(), pid }
     }
 
     /// Returns the name of the program.
     pub fn program(&self) -> &str {
         &self.program
+    }
+
+    /// Returns the name by which reports and the timeline call the process, such as `worker 2`.
+    pub fn name(&self) -> String {
+        self.place.name()
     }
 
     /// Returns the process ID.
@@ -105,6 +107,7 @@ impl Process {
     pub fn signal(&self, signal: Signal) {
         // The process may have just exited, but its PID is not reused until it has been waited for.
         if self.child.id().is_some() {
+            self.place.record_signal(signal);
             kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
         }
     }
@@ -156,15 +159,15 @@ impl Process {
 
     /// Kills the process as `kill -9` does, and waits until it is gone.
     pub async fn kill(mut self) {
-        self.child.kill().await.expect("our own process can be killed");
         self.place.record_killed();
+        self.child.kill().await.expect("our own process can be killed");
     }
 
     /// Waits until the process has exited, and returns its status.
     pub async fn wait_for_exit(&mut self) -> ExitStatus {
         let status = self.child.wait().await.expect("our own process can be waited for");
         if let Some(listener) = &mut self.listener {
-            listener.await.expect("the task that reads standard error does not panic");
+            listener.await.expect("the task that reads the output does not panic");
             self.listener = None;
         }
         self.place.record_exit(status);
@@ -178,7 +181,13 @@ impl Process {
 
     /// Returns everything written so far to standard output and standard error.
     pub fn output(&self) -> String {
-        fs::read_to_string(&self.log).expect("the log can be read")
+        fs::read_to_string(self.place.log()).expect("the log can be read")
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.place.record_signal(Signal::SIGKILL);
     }
 }
 
@@ -190,21 +199,31 @@ fn set_or_remove_env_var(command: &mut Command, name: &str, value: Option<&OsStr
     };
 }
 
-/// Copies a process's standard error to its log, and reports each panic as soon as it appears.
-async fn log_stderr_and_report_panics(
-    stderr: ChildStderr,
+/// Copies a process's prints to its log, adds them and its events to its history, and reports each
+/// panic as soon as it appears.
+async fn read_output(
+    output: ChildStderr,
     mut log: File,
     panics: PanicReporter,
     place: ProcessHandle,
 ) {
-    let mut lines = BufReader::new(stderr);
+    let mut lines = BufReader::new(output);
     let (mut line, mut listener) = (Vec::new(), PanicDetector::default());
-    while lines.read_until(b'\n', &mut line).await.is_ok_and(|length| length > 0) {
-        log.write_all(&line).expect("the log can be written");
-        if let Some(panic) = listener.process_line(&String::from_utf8_lossy(&line)) {
-            panics.report(panic);
+    loop {
+        let has_ended = !lines.read_until(b'\n', &mut line).await.is_ok_and(|length| length > 0);
+        if let Some(event) = split_off_event(&mut line) {
+            place.edit_history(|history| history.add_reported_event(event));
+        } else if !line.is_empty() {
+            log.write_all(&line).expect("the log can be written");
+            place.edit_history(|history| history.add_print(&line));
+            if let Some(panic) = listener.process_line(&String::from_utf8_lossy(&line)) {
+                panics.report(panic);
+            }
+            line.clear();
         }
-        line.clear();
+        if has_ended {
+            break;
+        }
     }
     place.record_outputs_closed();
     if let Some(panic) = listener.finish() {

@@ -14,6 +14,7 @@ use super::{
     harness::{JobHarness, describe_first_difference, is_result_file_name},
     interface::{SEQUENTIAL, SOCKET},
     process::Process,
+    test_folder::TestFolder,
 };
 
 /// The time after which the lab reassigns a task.
@@ -40,6 +41,8 @@ const IDLE_POLLS_MIN: u32 = 3;
 
 /// The application that counts words, and pauses its worker on request.
 const PAUSING_APP: &str = "stop";
+/// The applications that count calls leave a file for each, whose name begins like this.
+const CALL_MARKER_PREFIX: &str = "mr-worker-jobcount";
 /// The course's hash function sends at least one of these words to each of the ten partitions.
 const WORDS_FOR_ALL_PARTITIONS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
 
@@ -49,6 +52,9 @@ pub(super) fn texts(count: usize) -> Vec<String> {
     let text = |number| format!("{WORDS_FOR_ALL_PARTITIONS}{}", " more".repeat(1_usize << number));
     (0..count).map(text).collect()
 }
+
+/// The input of a job that needs one call of `map`, and one of `reduce`.
+pub(super) const ONE_WORD: [&str; 1] = ["a"];
 
 /// A function of the application.
 #[derive(Clone, Copy)]
@@ -121,10 +127,7 @@ impl SmallJob {
         task_timeout: Timeout,
     ) -> Self {
         let (rig, files) = write_inputs(sim, name, texts);
-        let mut trial = rig.start(SEQUENTIAL, &[PAUSING_APP, &files[0]]);
-        if !trial.wait_for_exit().await.success() {
-            sim.skip("these programs lack the application `stop`, which is in `src/given/apps`");
-        }
+        skip_without_app(&rig, PAUSING_APP).await;
         let correct = rig.run_sequential_on_files(PAUSING_APP, &files).await;
         Self::start_coordinator(rig, &files, task_timeout, PAUSING_APP, correct).await
     }
@@ -140,6 +143,39 @@ impl SmallJob {
         let (rig, files) = write_inputs(sim, name, texts);
         let correct = correct.iter().copied().map(str::to_owned).collect();
         Self::start_coordinator(rig, &files, Timeout::Usual, app, correct).await
+    }
+
+    /// Starts a job in which each call of `function` takes up to five seconds, and is counted.
+    pub(super) async fn start_counting(
+        sim: &Sim,
+        name: &'static str,
+        texts: &[impl AsRef<str>],
+        function: Function,
+    ) -> Self {
+        let (rig, files) = write_inputs(sim, name, texts);
+        let app = match function {
+            Function::Map => "jobcount",
+            Function::Reduce => "reducecount",
+        };
+        if matches!(function, Function::Reduce) {
+            skip_without_app(&rig, app).await;
+        }
+        Self::start_coordinator(rig, &files, Timeout::Usual, app, Vec::new()).await
+    }
+
+    /// Returns how many counted calls have begun.
+    pub(super) fn count_calls(&self) -> usize {
+        self.rig.file_names().iter().filter(|name| name.starts_with(CALL_MARKER_PREFIX)).count()
+    }
+
+    /// Starts a job that has ended once more, in another folder. `texts` is its input.
+    pub(super) async fn restart_in(self, folder: TestFolder, texts: &[&str]) -> Self {
+        let Self { mut rig, app, correct, workers, .. } = self;
+        // The numbers of the new workers follow those of the old ones, which are killed.
+        let workers = workers.into_iter().map(|_| WorkerState::Killed).collect();
+        rig.move_to(folder);
+        let files = write_texts(&rig, texts);
+        Self { workers, ..Self::start_coordinator(rig, &files, Timeout::Usual, app, correct).await }
     }
 
     /// Starts the coordinator, and waits until it listens.
@@ -182,7 +218,17 @@ impl SmallJob {
     /// Fails the test with the story and its `outcome`, or with a worker's panic if there was one.
     #[track_caller]
     pub(super) fn fail(&self, outcome: impl fmt::Display) -> ! {
-        let story = format!("{} {outcome}", self.story);
+        self.fail_with_story(format!("{} {outcome}", self.story))
+    }
+
+    /// Works like `fail`, for a job that was given the time to end but is still running.
+    #[track_caller]
+    pub(super) fn fail_as_unfinished(&self, outcome: impl fmt::Display) -> ! {
+        self.fail_with_story(format!("The job did not end. {} {outcome}", self.story))
+    }
+
+    #[track_caller]
+    fn fail_with_story(&self, story: String) -> ! {
         self.rig.panics.blame_worker_panic(&self.rig.sim, &story);
         self.rig.sim.fail(story)
     }
@@ -237,7 +283,8 @@ impl SmallJob {
         started.unwrap_or_else(|outcome| self.fail(outcome))
     }
 
-    async fn try_start_paused_worker(
+    /// Works like `start_paused_worker_within`, but returns what happened instead of failing.
+    pub(super) async fn try_start_paused_worker(
         &mut self,
         limit: Duration,
         function: Function,
@@ -319,6 +366,15 @@ impl SmallJob {
             self.workers[worker.0] = WorkerState::Paused(process);
         }
         is_taken
+    }
+
+    /// Pauses a worker wherever it is, unless it has exited.
+    pub(super) fn pause(&mut self, worker: Worker) {
+        if matches!(self.workers[worker.0], WorkerState::Running(_)) {
+            let process = self.take_process(worker);
+            process.signal(Signal::SIGSTOP);
+            self.workers[worker.0] = WorkerState::Paused(process);
+        }
     }
 
     /// Resumes a worker if it is paused.
@@ -526,9 +582,11 @@ impl SmallJob {
     #[track_caller]
     pub(super) fn check_output(&self, limit: Duration) {
         let output = self.output();
-        if output != self.correct {
-            self.fail(self.describe_output(&output, limit));
+        if output == self.correct {
+            return;
         }
+        let outcome = self.describe_output(&output, limit);
+        if self.has_stopped() { self.fail(outcome) } else { self.fail_as_unfinished(outcome) }
     }
 
     /// Waits until the output is correct. Fails as soon as no worker can complete it any more.
@@ -549,7 +607,7 @@ impl SmallJob {
     /// Waits for the coordinator of a job whose output is complete.
     pub(super) async fn wait_for_coordinator_exit(&mut self) {
         if !self.wait_until(JOB_TIME_MAX, Self::has_coordinator_exited).await {
-            self.fail(format!(
+            self.fail_as_unfinished(format!(
                 "The output was complete, but the coordinator was still running {} s later.",
                 JOB_TIME_MAX.as_secs()
             ));
@@ -578,7 +636,21 @@ fn write_inputs(
     texts: &[impl AsRef<str>],
 ) -> (JobHarness, Vec<String>) {
     let rig = JobHarness::without_books(sim, name).ignoring_worker_panics();
-    let write = |(number, text): (usize, &str)| rig.write_input(&format!("input-{number}"), text);
-    let files = texts.iter().map(AsRef::as_ref).enumerate().map(write).collect();
+    let files = write_texts(&rig, texts);
     (rig, files)
+}
+
+fn write_texts(rig: &JobHarness, texts: &[impl AsRef<str>]) -> Vec<String> {
+    let write = |(number, text): (usize, &str)| rig.write_input(&format!("input-{number}"), text);
+    texts.iter().map(AsRef::as_ref).enumerate().map(write).collect()
+}
+
+/// Skips the test if the programs lack an application, as those from an old handout do.
+async fn skip_without_app(rig: &JobHarness, app: &str) {
+    let mut trial = rig.start(SEQUENTIAL, &[app, &rig.write_input("no-words", "0")]);
+    if !trial.wait_for_exit().await.success() {
+        let place = "which is in `src/given/apps`";
+        rig.sim.skip(format!("these programs lack the application `{app}`, {place}"));
+    }
+    rig.remove_outputs();
 }

@@ -113,7 +113,7 @@ async fn run_job(rig: &JobHarness, app: &str, workers: usize) {
 
 async fn wait_for_success(rig: &JobHarness, coordinator: &mut Process) {
     let status = coordinator.wait_for_exit().await;
-    rig.check(status.success(), &format!("mrcoordinator: {status}\n{}", coordinator.output()));
+    rig.check(status.success(), &format!("coordinator: {status}\n{}", coordinator.output()));
 }
 
 /// Returns the contents of the files whose names match, including files in subfolders.

@@ -2,21 +2,29 @@
 
 use std::{
     fs,
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::ExitStatus,
     sync::Arc,
-    time::{SystemTime, UNIX_EPOCH},
 };
 
 use mapreduce::journal;
+use nix::sys::signal::Signal;
+use serde_json::{Value, json};
 use simulator::{Lock, Sim};
 
 use super::{
-    interface::{COORDINATOR, WORKER},
+    history::{History, ProcessEvent, micros_since_1970},
+    interface::{COORDINATOR, SEQUENTIAL, WORKER},
     panics::{self, Panic},
-    work::JobProgress,
+    timeline,
+    work::{JobProgress, KnownWorker},
 };
 
+/// The timeline has this many of the first processes, and as many of the last. A test may replace
+/// a worker that always fails thousands of times.
+const TIMELINE_PROCESSES_PER_END_MAX: usize = 30;
+/// A report mentions a call that has had no reply for at least this many seconds.
+const UNANSWERED_SECONDS_MIN: f64 = 1.0;
 /// The maximum number of characters shown of a process's last message.
 const OUTPUT_TAIL_MAX: usize = 400;
 /// The number of last lines that are shown of a process that has printed no recognisable error.
@@ -34,12 +42,22 @@ pub(super) struct ProcessList(Arc<Lock<Vec<ProcessRecord>>>);
 
 struct ProcessRecord {
     program: String,
+    /// The name in all messages, in the timeline and of the log, such as `worker 2`.
+    name: String,
     pid: i32,
     log: PathBuf,
     journal: Option<PathBuf>,
     end: ExitState,
-    /// Whether the process has closed its output streams, as it does when it exits.
-    is_silent: bool,
+    status: Option<ExitStatus>,
+    /// When the process started, in microseconds since 1970.
+    started_at: u64,
+    /// When it closed its output streams, as it does when it exits.
+    closed_at: Option<u64>,
+    /// When the test killed it.
+    killed_at: Option<u64>,
+    /// Whether the test has sent it `SIGSTOP`, and not `SIGCONT` since.
+    is_stopped: bool,
+    history: History,
 }
 
 /// What the test knows about how a process ended.
@@ -62,27 +80,60 @@ pub(super) struct ProcessHandle {
 }
 
 impl ProcessHandle {
-    /// Records that the process exited by itself.
-    pub(super) fn record_exit(&self, status: ExitStatus) {
-        self.set_process_end(if status.success() {
-            ExitState::Settled
-        } else {
-            ExitState::Bad(status)
-        });
+    fn with_record<T>(&self, action: impl FnOnce(&mut ProcessRecord) -> T) -> T {
+        action(&mut self.list.0.lock()[self.index])
     }
 
-    /// Records that the test killed the process.
+    pub(super) fn name(&self) -> String {
+        self.with_record(|one| one.name.clone())
+    }
+
+    /// Returns the file for the process's prints.
+    pub(super) fn log(&self) -> PathBuf {
+        self.with_record(|one| one.log.clone())
+    }
+
+    /// Returns the file for the journal, if the process should write one.
+    pub(super) fn journal(&self) -> Option<PathBuf> {
+        self.with_record(|one| one.journal.clone())
+    }
+
+    pub(super) fn edit_history(&self, edit: impl FnOnce(&mut History)) {
+        self.with_record(|one| edit(&mut one.history));
+    }
+
+    pub(super) fn record_pid(&self, pid: i32) {
+        self.with_record(|one| one.pid = pid);
+    }
+
+    /// Records that the process exited by itself.
+    pub(super) fn record_exit(&self, status: ExitStatus) {
+        let end = if status.success() { ExitState::Settled } else { ExitState::Bad(status) };
+        self.with_record(|one| (one.end, one.status) = (end, Some(status)));
+    }
+
+    /// Records that the test kills the process, which is therefore of no interest to a report.
     pub(super) fn record_killed(&self) {
-        self.set_process_end(ExitState::Settled);
+        self.record_signal(Signal::SIGKILL);
+        self.with_record(|one| one.end = ExitState::Settled);
+    }
+
+    /// Records a signal that the test sends. The application `stop` reports its own pauses.
+    pub(super) fn record_signal(&self, signal: Signal) {
+        self.with_record(|one| match (signal, one.is_stopped) {
+            _ if one.has_exited() => {}
+            (Signal::SIGKILL, _) => one.killed_at = Some(micros_since_1970()),
+            (Signal::SIGSTOP, false) | (Signal::SIGCONT, true) => {
+                one.is_stopped = !one.is_stopped;
+                one.history.add_action(if one.is_stopped { "paused" } else { "resumed" });
+            }
+            _ => {}
+        });
     }
 
     /// Records that the process has closed its outputs.
     pub(super) fn record_outputs_closed(&self) {
-        self.list.0.lock()[self.index].is_silent = true;
-    }
-
-    fn set_process_end(&self, end: ExitState) {
-        self.list.0.lock()[self.index].end = end;
+        self.with_record(|one| one.closed_at = Some(micros_since_1970()));
     }
 }
 
@@ -94,27 +145,52 @@ impl ProcessList {
 
     /// Returns whether any process of this program is still running.
     pub(super) fn is_running(&self, program: &str) -> bool {
-        self.0.lock().iter().any(|one| one.program == program && !one.is_silent)
+        self.0.lock().iter().any(|one| one.program == program && one.closed_at.is_none())
     }
 
-    /// Adds a process to the list.
-    pub(super) fn add(
-        &self,
-        program: &str,
-        pid: i32,
-        log: PathBuf,
-        journal: Option<PathBuf>,
-    ) -> ProcessHandle {
+    /// Adds a process that is about to start, and whose log goes into the folder `logs`.
+    pub(super) fn add(&self, program: &str, logs: &Path, has_journal: bool) -> ProcessHandle {
         let mut list = self.0.lock();
+        let number = 1 + list.iter().filter(|one| one.program == program).count();
+        let role = program.trim_start_matches("mr");
+        let name =
+            if number == 1 && program != WORKER { role.into() } else { format!("{role} {number}") };
+        let log = logs.join(name.replace([' ', '/'], "-"));
         list.push(ProcessRecord {
             program: program.to_owned(),
-            pid,
+            name,
+            pid: 0,
+            journal: has_journal.then(|| log.with_extension("journal")),
             log,
-            journal,
             end: ExitState::Unknown,
-            is_silent: false,
+            status: None,
+            started_at: micros_since_1970(),
+            closed_at: None,
+            killed_at: None,
+            is_stopped: false,
+            history: History::default(),
         });
         ProcessHandle { list: self.clone(), index: list.len() - 1 }
+    }
+
+    /// Returns the events of the job's processes for the trace of this run.
+    pub(super) fn timeline(&self, sim: &Sim) -> Vec<Value> {
+        let start = start_of_run(sim);
+        let list = self.0.lock();
+        let mut shown: Vec<_> = list.iter().filter(|one| one.program != SEQUENTIAL).collect();
+        let middle = TIMELINE_PROCESSES_PER_END_MAX
+            ..shown.len().saturating_sub(TIMELINE_PROCESSES_PER_END_MAX);
+        let omitted = (!middle.is_empty()).then(|| (middle.len(), shown[middle.start].started_at));
+        if omitted.is_some() {
+            shown.drain(middle);
+        }
+        let mut processes: Vec<_> =
+            shown.iter().map(|one| (one.name.clone(), one.events())).collect();
+        processes.extend(omitted.map(|(count, at)| {
+            (format!("{count} others"), vec![ProcessEvent::new(at, "omitted", json!({}))])
+        }));
+        drop(list);
+        timeline::merge(&processes, start)
     }
 
     /// Leaves the processes that have exited out of later reports, because a test's earlier jobs
@@ -141,7 +217,7 @@ impl ProcessList {
             let lines = text.lines().filter_map(|line| line.strip_prefix(ERROR_MESSAGE_PREFIX));
             for reason in lines.map(|line| line.trim_start_matches("the job has failed: ")) {
                 if !reasons.iter().any(|known| known.ends_with(reason)) {
-                    reasons.push(format!("{} {}: {reason}", one.program, one.pid));
+                    reasons.push(format!("{}: {reason}", one.name));
                 }
             }
         }
@@ -149,30 +225,56 @@ impl ProcessList {
         reasons
     }
 
-    /// Describes the job's progress, and the last message of each process that is still running or
-    /// has failed. Processes that have printed something come first, because a screen is short.
+    /// Describes which processes still run and what they wait for, the errors of processes, and the
+    /// job's progress. Without a timeline, the last prints of each process are shown too.
     pub(super) fn report(&self, sim: &Sim) -> Vec<String> {
-        let since_1970 =
-            SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-        let now = sim.now().as_secs_f64();
-        let began = since_1970 - now;
-        let (mut lines, mut quiet, mut exited) = (Vec::new(), Vec::new(), Vec::new());
+        let (began, now) = (start_of_run(sim) as f64 / 1e6, sim.now().as_secs_f64());
+        let has_timeline = sim.trace_file().is_some();
+        let mut lines = self.describe_running_processes();
+        let (mut messages, mut quiet, mut workers) = (Vec::new(), Vec::new(), Vec::new());
         for one in self.0.lock().iter() {
-            match one.last_message() {
+            match one.last_message(has_timeline) {
                 _ if one.end == ExitState::Settled => {}
-                Some(message) => lines.push(one.describe(&message)),
-                None => quiet.push(one.describe("(no output)")),
+                Some(message) => messages.push(one.describe(&message)),
+                None if one.has_exited() && !has_timeline => {
+                    quiet.push(one.describe("(no output)"))
+                }
+                None => {}
             }
-            exited.extend(u32::try_from(one.pid).ok().filter(|_| one.has_exited()));
+            let (name, has_exited) = (one.name.clone(), one.has_exited());
+            workers.push(KnownWorker { pid: one.pid.unsigned_abs(), name, has_exited });
         }
-        let mut lines = truncate_lines(lines);
+        lines.extend(truncate_lines(messages));
         for entries in self.read_journals() {
             let Some(work) = JobProgress::new(&entries) else { continue };
             lines.extend(work.describe_broken_rule());
-            lines.extend(truncate_lines(work.describe_progress(|at| at - began, now, &exited)));
+            lines.extend(truncate_lines(work.describe_progress(|at| at - began, now, &workers)));
         }
         lines.extend(truncate_lines(quiet));
         lines
+    }
+
+    /// Returns a line with the processes that have not ended, and one for each unanswered call.
+    fn describe_running_processes(&self) -> Vec<String> {
+        let (mut names, mut calls) = (Vec::new(), Vec::new());
+        for one in self.0.lock().iter().filter(|one| !one.has_exited()) {
+            let (name, events) = (&one.name, one.history.events());
+            let mut latest = events.iter().rev().map(|event| event.name.as_str());
+            if latest.find(|event| ["paused", "resumed"].contains(event)) == Some("paused") {
+                names.push(format!("{name} (paused by the test)"));
+                continue;
+            }
+            names.push(name.clone());
+            for request in timeline::unanswered_requests(&events) {
+                let seconds = micros_since_1970().saturating_sub(request.at) as f64 / 1e6;
+                if seconds >= UNANSWERED_SECONDS_MIN {
+                    let request = timeline::contents(request);
+                    calls.push(format!("unanswered for {seconds:.1} s: {name}'s call {request}"));
+                }
+            }
+        }
+        let running = (!names.is_empty()).then(|| format!("still running: {}", names.join(", ")));
+        running.into_iter().chain(truncate_lines(calls)).collect()
     }
 
     /// Describes the job's progress or, if all tasks are done, the process that keeps the test from
@@ -182,7 +284,7 @@ impl ProcessList {
         let works: Vec<JobProgress<'_>> =
             journals.iter().filter_map(|entries| JobProgress::new(entries)).collect();
         if let Some(work) = works.iter().find(|work| !work.is_done()) {
-            return work.describe_task_counts();
+            return format!("the job did not end; {}", work.describe_task_counts());
         }
         let list = self.0.lock();
         let left = |program: &str| {
@@ -192,7 +294,7 @@ impl ProcessList {
         let done =
             if works.is_empty() { "no coordinator is running" } else { "all tasks are done" };
         match (left(COORDINATOR), left(WORKER)) {
-            (1.., _) if works.is_empty() => String::new(),
+            (1.., _) if works.is_empty() => "the job did not end".to_owned(),
             (1.., _) => "all tasks are done, but the coordinator has not ended".to_owned(),
             (0, 0) => String::new(),
             (0, 1) => format!("{done}, but a worker has not ended"),
@@ -208,7 +310,17 @@ impl ProcessList {
 
 impl ProcessRecord {
     fn has_exited(&self) -> bool {
-        self.is_silent || self.end != ExitState::Unknown
+        self.closed_at.or(self.killed_at).is_some() || self.end != ExitState::Unknown
+    }
+
+    /// Returns the process's history, from its start to its end.
+    fn events(&self) -> Vec<ProcessEvent> {
+        let start = ProcessEvent::new(self.started_at, "started", json!({ "pid": self.pid }));
+        let status =
+            self.status.map_or(json!({}), |status| json!({ "status": status.to_string() }));
+        let exit = self.closed_at.map(|at| ProcessEvent::new(at, "exited", status));
+        let end = self.killed_at.map(|at| ProcessEvent::new(at, "killed", json!({}))).or(exit);
+        [start].into_iter().chain(self.history.events()).chain(end).collect()
     }
 
     /// Formats the process, whether it has exited, and its last message.
@@ -219,33 +331,46 @@ impl ProcessRecord {
             _ => String::new(),
         };
         let message: String = message.chars().take(OUTPUT_TAIL_MAX).collect();
-        format!("{} {}{how}: {message}", self.program, self.pid)
+        format!("{}{how}: {message}", self.name)
     }
 
-    /// Returns the process's panic or last error in one line, or else the end of its output.
-    fn last_message(&self) -> Option<String> {
+    /// Returns the process's panic or last error in one line. Without one, returns the end of its
+    /// output, unless the timeline shows that.
+    fn last_message(&self, has_timeline: bool) -> Option<String> {
         let text = fs::read_to_string(&self.log).ok()?;
         match panics::first_panic_in_log(&text) {
             Some(Panic { file, line, message }) => {
                 Some(format!("panicked at {file}:{line}: {}", message.replace('\n', " ")))
             }
-            None => last_error_or_lines(&text),
+            None => last_error(&text).or_else(|| last_lines(&text).filter(|_| !has_timeline)),
         }
     }
 }
 
-/// Returns a program's last error message with its causes, or else its last lines, as one line.
-fn last_error_or_lines(text: &str) -> Option<String> {
-    let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+/// Returns when the run began, in microseconds since 1970.
+fn start_of_run(sim: &Sim) -> u64 {
+    micros_since_1970().saturating_sub(sim.now().as_micros() as u64)
+}
+
+fn nonempty_lines(text: &str) -> Vec<&str> {
+    text.lines().map(str::trim).filter(|line| !line.is_empty()).collect()
+}
+
+/// Returns a program's last lines, as one line.
+fn last_lines(text: &str) -> Option<String> {
+    nonempty_lines(text).rchunks(OUTPUT_TAIL_LINES).next().map(|last| last.join(" | "))
+}
+
+/// Returns a program's last error message with its causes, as one line.
+fn last_error(text: &str) -> Option<String> {
+    let lines = nonempty_lines(text);
     if let Some(start) = lines.iter().rposition(|line| line.starts_with(MAIN_ERROR_PREFIX)) {
         // `anyhow` prints the causes below a heading.
         let parts = lines[start..].iter().filter(|line| **line != "Caused by:");
         return Some(parts.copied().collect::<Vec<_>>().join(": "));
     }
     // The lines after such an error message are only advice.
-    let error = lines.iter().rfind(|line| line.starts_with(ERROR_MESSAGE_PREFIX));
-    let last = lines.rchunks(OUTPUT_TAIL_LINES).next()?;
-    Some(error.map_or_else(|| last.join(" | "), |error| (*error).to_owned()))
+    lines.into_iter().rfind(|line| line.starts_with(ERROR_MESSAGE_PREFIX)).map(str::to_owned)
 }
 
 /// Keeps the first `LINES_MAX` lines, and replaces the others with a line that counts them.

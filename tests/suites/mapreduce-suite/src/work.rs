@@ -8,6 +8,13 @@ use mapreduce::{
     journal::{Entry, Event},
 };
 
+/// A process that the test has started. The journal identifies it by its PID.
+pub(super) struct KnownWorker {
+    pub(super) pid: u32,
+    pub(super) name: String,
+    pub(super) has_exited: bool,
+}
+
 /// A job, read from its coordinator's journal.
 pub(super) struct JobProgress<'a> {
     entries: &'a [Entry],
@@ -65,12 +72,11 @@ impl<'a> JobProgress<'a> {
 
     /// Describes the job's progress and the worker of each assigned but unfinished task. `seconds`
     /// converts seconds since 1970 to the test's time, and `now` is the test's current time.
-    /// `exited` has the process IDs of the workers that have exited.
     pub(super) fn describe_progress(
         &self,
         seconds: impl Fn(f64) -> f64,
         now: f64,
-        exited: &[u32],
+        workers: &[KnownWorker],
     ) -> Vec<String> {
         let done: BTreeSet<Task> = self.finished_tasks().collect();
         let mut lines = vec![self.describe_task_counts()];
@@ -78,7 +84,7 @@ impl<'a> JobProgress<'a> {
         lines.extend(
             given
                 .difference(&done)
-                .filter_map(|task| self.describe_last_assignment(*task, &seconds, now, exited)),
+                .filter_map(|task| self.describe_last_assignment(*task, &seconds, now, workers)),
         );
         lines
     }
@@ -107,13 +113,14 @@ impl<'a> JobProgress<'a> {
         task: Task,
         seconds: &impl Fn(f64) -> f64,
         now: f64,
-        exited: &[u32],
+        workers: &[KnownWorker],
     ) -> Option<String> {
         let at = self.entries.iter().rposition(|entry| entry.event == Event::Given(task))?;
         let Entry { at: when, worker, .. } = self.entries[at];
-        let number = worker.unwrap_or_default();
-        let text =
-            format!("{} was given to worker {number} at {:.1} s", task_name(task), seconds(when));
+        let pid = worker.unwrap_or_default();
+        let known = workers.iter().rfind(|known| known.pid == pid);
+        let name = known.map_or_else(|| format!("process {pid}"), |known| known.name.clone());
+        let text = format!("{} was given to {name} at {:.1} s", task_name(task), seconds(when));
         let later = self.entries[at..].iter().filter(|entry| entry.worker == worker);
         let end = later.filter(|entry| match &entry.event {
             Event::Left => true,
@@ -121,7 +128,7 @@ impl<'a> JobProgress<'a> {
             _ => false,
         });
         Some(match end.clone().next() {
-            None if exited.contains(&number) => {
+            None if known.is_some_and(|known| known.has_exited) => {
                 format!("{text}, which has exited without reporting it")
             }
             None => format!("{text}, which has not reported it"),
@@ -186,18 +193,21 @@ mod tests {
     #[test]
     fn reports_a_task_that_was_not_reassigned() {
         let map = Task::Map(1);
-        let described = |end: Option<(f64, u32, Event)>, exited| {
+        let described = |end: Option<(f64, u32, Event)>, has_exited| {
+            let worker = KnownWorker { pid: 7, name: "worker 2".into(), has_exited };
             let given = (103.25, 7, Event::Given(map));
             let entries = journal_entries(&[vec![given], end.into_iter().collect()].concat());
             JobProgress::new(&entries)
                 .expect("the journal records the start of the job")
-                .describe_progress(|at| at - 99.0, 120.0, &[exited])
+                .describe_progress(|at| at - 99.0, 120.0, &[worker])
         };
-        let dead = described(Some((103.5, 7, Event::Left)), 7);
-        let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; the task has not been reassigned for 115.5 s";
+        let dead = described(Some((103.5, 7, Event::Left)), true);
+        let expected = "map task 1 was given to worker 2 at 4.2 s, which died at 4.5 s; the task has not been reassigned for 115.5 s";
         assert_eq!(dead, ["tasks done: 0 of 2 maps, 0 of 1 reduces", expected]);
-        assert!(described(Some((103.5, 8, Event::Left)), 8)[1].ends_with("has not reported it"));
-        assert!(described(None, 7)[1].ends_with("has exited without reporting it"));
-        assert_eq!(described(Some((103.5, 7, Event::Reported(map))), 7).len(), 1);
+        assert!(
+            described(Some((103.5, 8, Event::Left)), false)[1].ends_with("has not reported it")
+        );
+        assert!(described(None, true)[1].ends_with("has exited without reporting it"));
+        assert_eq!(described(Some((103.5, 7, Event::Reported(map))), true).len(), 1);
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn check_commands_on_failed_test(
     let make = |code, words: &[&str]| run_make(workspace, code, words);
     let report = make(2, &[&format!("test-{part}"), &one, &seed]);
     results::assert_report_is_concise(scope, &test, &report);
-    // On the real clock, a trace is written only on request.
+    // A run on threads is traced only on request.
     let trace = match trace_path_in_report(&report) {
         Some(trace) => format!("FILE={trace}"),
         None => {

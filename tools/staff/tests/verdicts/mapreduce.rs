@@ -4,7 +4,8 @@
 //! is copied beside the programs of each solution.
 
 use std::{
-    fs,
+    env, fs,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     process::Command,
     sync::OnceLock,
@@ -32,6 +33,12 @@ const CRATE: &str = "mapreduce";
 
 fn lab() -> &'static Lab {
     lab_of_crate(CRATE).expect("this lab exists")
+}
+
+/// Returns whether the check `other file system` can run.
+pub(crate) fn has_second_file_system() -> bool {
+    let device = |folder: &Path| fs::metadata(folder).map(|metadata| metadata.dev()).ok();
+    device(Path::new("/dev/shm")).is_some_and(|other| Some(other) != device(&env::temp_dir()))
 }
 
 /// Copies files and folders into `folder`.
@@ -139,4 +146,36 @@ fn failures_tell_what_happened() {
         let failure = run_with(test, violation)["failure"].to_string();
         (!failure.contains(story)).then(|| format!("{test}: `{story}` is missing in {failure}"))
     });
+}
+
+/// Returns the screen of one milestone of the classic solution with a violation.
+fn screen_of(milestone: &str, violation: &str) -> String {
+    let mut lab = Command::new(classic());
+    lab.args(["next", "1", "--milestone", milestone]).env("MISTAKE", violation);
+    output_to_string(&lab.current_dir(workspace()).output().expect("lab can be started").stdout)
+}
+
+#[test]
+fn a_screen_shows_the_timeline_with_its_rpcs() {
+    let screen = screen_of("hand-out-a-task", "mr-coordinator-stays");
+    let events = [
+        "still running: worker 1 (paused by the test)",
+        "worker 1: RPC { finished: None, heartbeat: None } → Map { file: \"../input-0\"",
+        "worker 1: APP map(\"../input-0\")",
+        "coordinator: PROC exits (exit status: 0)",
+        "timeline: make logs FILE=",
+        "run again: make test-1 TEST=",
+    ];
+    assert_contains_all(&screen, &events);
+}
+
+#[test]
+fn a_job_that_does_not_end_is_reported_with_its_processes_and_unanswered_calls() {
+    let failure = run_with("TestWaitingWorker", "lock-held-for-ever")["failure"].to_string();
+    let facts = [
+        "\"The job did not end. ",
+        "still running: coordinator, worker 1, worker 2",
+        " s: worker 1's call { finished: Map(0)",
+    ];
+    assert_contains_all(&failure, &facts);
 }

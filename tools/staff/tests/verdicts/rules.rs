@@ -71,6 +71,12 @@ impl Trial {
             Some((name, rule)) => (&name[..], 1, format!("The rule `{}` is broken", rule.id)),
             None => ("", 0, format!("passed  {}  {}", step.name, milestone.title)),
         };
+        if milestone.rules.iter().any(|rule| rule.id == "mr-same-file-system")
+            && !mapreduce::has_second_file_system()
+        {
+            test_support::skip("this machine has no second file system for a milestone of Lab 1");
+            return None;
+        }
         let (year, anchor) = (step.lab().edition.year(), milestone.section);
         let arguments = format!("{year}-{} --milestone {anchor} --seed {seed}", step.name);
         let (status, screen) = next(program, &arguments, ("MISTAKE", mistake));
@@ -108,7 +114,7 @@ pub(crate) fn assert_no_faults<T: Send>(
     find_fault: impl Fn(T) -> Option<String> + Sync,
 ) {
     /// Each case of Lab 1 starts dozens of processes, which must not starve each other.
-    const CONCURRENT_CASES: usize = 10;
+    const CONCURRENT_CASES: usize = 7;
     let cases: Vec<T> = cases.collect();
     assert!(!cases.is_empty());
     // Later milestones wait longer, so the last case starts first.

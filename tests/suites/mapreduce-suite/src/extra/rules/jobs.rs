@@ -1,14 +1,16 @@
 //! The checks of the rules for jobs in which no worker fails. They apply to any design.
 
+use std::time::Duration;
+
 use simulator::{Case, Sim, cases};
 
-use super::recovery::{count_map_calls, skip_if_task_may_have_timed_out};
+use super::recovery::{count_slow_calls, skip_if_task_may_have_timed_out};
 use crate::{
     harness::JobHarness,
     small_job::{
         FREE_TASK_TIME_MAX,
         Function::{self, Map, Reduce},
-        JOB_TIME_MAX, STEP_TIME_MAX, SmallJob, Timeout, WATCH_TIME, Worker, texts,
+        JOB_TIME_MAX, ONE_WORD, STEP_TIME_MAX, SmallJob, Timeout, WATCH_TIME, Worker, texts,
     },
 };
 
@@ -23,9 +25,13 @@ pub(crate) const CASES: &[Case] = cases! {
     "1" Extra slow "no coordinator" no_coordinator "*** Starting no coordinator test.";
     "1" Extra "tiny inputs" tiny_inputs "*** Starting tiny inputs test.";
     "1" Extra "few words" few_words "*** Starting few words test.";
+    "1" Extra slow "reduce once" reduce_once "*** Starting reduce once test.";
     "1" Extra slow "two maps" two_maps "*** Starting two maps test.";
     "1" Extra slow "two reduces" two_reduces "*** Starting two reduces test.";
     "1" Extra slow "running task" running_task "*** Starting running task test.";
+    "1" Extra slow "running reduce" running_reduce "*** Starting running reduce test.";
+    "1" Extra slow "waiting worker" waiting_worker "*** Starting waiting worker test.";
+    "1" Extra slow "waiting reducer" waiting_reducer "*** Starting waiting reducer test.";
     "1" Extra "idle worker" idle_worker "*** Starting idle worker test.";
     "1" Extra slow "idle reducer" idle_reducer "*** Starting idle reducer test.";
     "1" Extra "shared job" shared_job "*** Starting shared job test.";
@@ -39,9 +45,13 @@ pub(crate) const CASES: &[Case] = cases! {
     "mr" Extra slow "TestNoCoordinator" no_coordinator "";
     "mr" Extra "TestTinyInputs" tiny_inputs "";
     "mr" Extra "TestFewWords" few_words "";
+    "mr" Extra slow "TestReduceOnce" reduce_once "";
     "mr" Extra slow "TestTwoMaps" two_maps "";
     "mr" Extra slow "TestTwoReduces" two_reduces "";
     "mr" Extra slow "TestRunningTask" running_task "";
+    "mr" Extra slow "TestRunningReduce" running_reduce "";
+    "mr" Extra slow "TestWaitingWorker" waiting_worker "";
+    "mr" Extra slow "TestWaitingReducer" waiting_reducer "";
     "mr" Extra "TestIdleWorker" idle_worker "";
     "mr" Extra slow "TestIdleReducer" idle_reducer "";
     "mr" Extra "TestSharedJob" shared_job "";
@@ -49,6 +59,10 @@ pub(crate) const CASES: &[Case] = cases! {
 
 async fn start_job(sim: &Sim, name: &'static str, files: usize) -> SmallJob {
     SmallJob::start(sim, name, &texts(files), Timeout::Usual).await
+}
+
+async fn start_job_with_one_key(sim: &Sim, name: &'static str) -> SmallJob {
+    SmallJob::start(sim, name, &ONE_WORD, Timeout::Usual).await
 }
 
 /// Goal: a worker gets a map task from the coordinator, and calls `map`.
@@ -100,20 +114,31 @@ async fn every_file(sim: Sim) {
 /// except to call `map` again.
 /// Error: the coordinator does not record which tasks are done.
 async fn map_once(sim: Sim) {
-    let mut job = start_job(&sim, "map once", 1).await;
-    let start = sim.now();
-    let worker = job.start_paused_worker(Map).await;
-    // The code for what follows the map phase need not exist yet.
+    watch_for_second_call(start_job(&sim, "map once", 1).await, Map).await;
+}
+
+/// Goal: a reduce task that is done is not handed out again. The course does not demand this.
+/// Method: one worker runs a job with one key, and must call `reduce` only once.
+/// Error: the report of a reduce task is not always recorded.
+async fn reduce_once(sim: Sim) {
+    watch_for_second_call(start_job_with_one_key(&sim, "reduce once").await, Reduce).await;
+}
+
+async fn watch_for_second_call(mut job: SmallJob, function: Function) {
+    let start = job.rig.sim.now();
+    let worker = job.start_paused_worker(function).await;
+    // The code for what follows this phase need not exist yet.
     job.rig.panics.ignore_from_now_on();
-    job.request_pause(Map);
+    job.request_pause(function);
     job.resume(worker);
     job.wait_until_idle().await;
-    job.wait_until(WATCH_TIME, |job| job.has_paused_in(Map) || job.has_stopped()).await;
-    let is_repeated = job.has_paused_in(Map);
+    job.wait_until(WATCH_TIME, |job| job.has_paused_in(function) || job.has_stopped()).await;
+    let is_repeated = job.has_paused_in(function);
     if is_repeated {
-        skip_if_task_may_have_timed_out(&sim, start);
+        skip_if_task_may_have_timed_out(&job.rig.sim, start);
     }
-    job.check_rule(!is_repeated, "It was resumed at once, and then called `map` a second time.");
+    let outcome = format!("It was resumed at once, and then called `{function}` a second time.");
+    job.check_rule(!is_repeated, outcome);
     job.pass();
 }
 
@@ -149,7 +174,9 @@ async fn job_ends(sim: Sim) {
     job.wait_for_coordinator_exit().await;
     if !job.wait_until(JOB_TIME_MAX, |job| job.has_exited(worker)).await {
         let seconds = JOB_TIME_MAX.as_secs();
-        job.fail(format!("The coordinator exited, but the worker still ran {seconds} s later."));
+        job.fail_as_unfinished(format!(
+            "The coordinator exited, but the worker still ran {seconds} s later."
+        ));
     }
     drop(judging);
     job.check_output(JOB_TIME_MAX);
@@ -206,7 +233,7 @@ async fn tiny_inputs(sim: Sim) {
     let judging = sim.judge_rule();
     if !is_done {
         let instead = job.describe_missing_event(worker, JOB_TIME_MAX).await;
-        job.fail(format!("Worker 1 was started to complete the job, but {instead}."));
+        job.fail_as_unfinished(format!("Worker 1 was started to complete the job, but {instead}."));
     }
     drop(judging);
     job.check_output(JOB_TIME_MAX);
@@ -252,7 +279,77 @@ async fn pause_two_workers(mut job: SmallJob, function: Function) {
 /// calls of `map` for a second and a half.
 /// Error: the coordinator does not record which tasks are running.
 async fn running_task(sim: Sim) {
-    count_map_calls(&sim, "running task", 1, WATCH_TIME / 2).await;
+    let job = SmallJob::start_counting(&sim, "running task", &texts(1), Map).await;
+    count_slow_calls(job, Map, 1, WATCH_TIME / 2).await;
+}
+
+/// Goal: a reduce task that has just begun is not given to another worker. The course does not
+/// demand this, and a design with backup tasks may differ.
+/// Method: two workers share a job with one key, whose `reduce` takes five seconds. The test counts
+/// the calls of `reduce` for a second and a half.
+/// Error: the coordinator records only which map tasks are running.
+async fn running_reduce(sim: Sim) {
+    let job = SmallJob::start_counting(&sim, "running reduce", &ONE_WORD, Reduce).await;
+    count_slow_calls(job, Reduce, 1, WATCH_TIME / 2).await;
+}
+
+/// Goal: the coordinator takes the report of a map task while another worker waits for a task.
+/// Method: a worker is paused in the only map task until a second one has asked for work. The
+/// reduce phase must then begin, without a timeout of the map task.
+/// Error: a handler waits for a free task while it holds the coordinator's lock.
+async fn waiting_worker(sim: Sim) {
+    report_beside_waiting_worker(start_job_with_one_key(&sim, "waiting worker").await, Map).await;
+}
+
+/// Goal: the coordinator takes the report of a reduce task while another worker waits for a task.
+/// Method: a worker is paused in the only call of `reduce` until a second one has run the other
+/// tasks. The job must then end, without a timeout of that task.
+/// Error: a handler waits for a free task while it holds the coordinator's lock.
+async fn waiting_reducer(sim: Sim) {
+    let job = start_job_with_one_key(&sim, "waiting reducer").await;
+    report_beside_waiting_worker(job, Reduce).await;
+}
+
+async fn report_beside_waiting_worker(mut job: SmallJob, function: Function) {
+    /// The second worker gets this long to ask for a task.
+    const TIME_TO_ASK: Duration = Duration::from_millis(1500);
+    /// A task that is handed out again sooner than this after the resumption may be a backup task.
+    const REPORT_TIME_MAX: Duration = Duration::from_secs(5);
+    let slow = job.start_paused_worker(function).await;
+    let idle = job.start_worker();
+    job.wait_until(TIME_TO_ASK, SmallJob::has_stopped).await;
+    if job.has_stopped() && !job.is_output_correct() {
+        job.rig.sim.skip("the second worker did not wait for the first one's task");
+    }
+    job.request_pause(function);
+    job.resume(slow);
+    job.tell(
+        "Worker 2 was started, and had to wait. Worker 1 was then resumed to report its task.",
+    );
+    let has_changed = |job: &SmallJob| {
+        job.has_paused_in(function)
+            || job.has_coordinator_exited()
+            || job.has_exited(slow)
+            || job.has_exited(idle)
+            || (matches!(function, Map) && !job.result_files().is_empty())
+    };
+    let _judging = job.rig.sim.judge_rule();
+    if !job.wait_until(REPORT_TIME_MAX, has_changed).await {
+        if !job.wait_until(JOB_TIME_MAX - REPORT_TIME_MAX, has_changed).await {
+            let seconds = JOB_TIME_MAX.as_secs();
+            job.fail_as_unfinished(format!("The {function} phase was not over {seconds} s later."));
+        }
+        // Once the task has been handed out again, the delayed report may end the phase first.
+        job.wait_until(WATCH_TIME, |job| job.has_paused_in(function) || job.has_exited(idle)).await;
+        if job.has_paused_in(function) {
+            job.fail(format!(
+                "More than {} s later, a worker called `{function}` for that task again, so the \
+                 report had not counted.",
+                REPORT_TIME_MAX.as_secs()
+            ));
+        }
+    }
+    job.pass();
 }
 
 /// Goal: a worker without a task waits while a map task is unfinished.
