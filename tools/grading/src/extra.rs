@@ -6,7 +6,7 @@
 use std::{cell::RefCell, time::Duration};
 
 use protocol::TestKind;
-use runner::suites;
+use runner::{suites, words::repetition_label};
 use tokio::time::{Instant, timeout_at};
 
 use super::{
@@ -42,8 +42,9 @@ impl Grader {
                 };
                 let (part, name, seed) = (test.case.part, test.case.name, run.seed);
                 let what = first_line(&failure.message);
+                let label = repetition_label(test.clock);
                 sheet.borrow_mut().add_note_for_student_and_staff(format!(
-                    "{part}: an extra test fails, which costs no points: {what}; replay: make test-{part} TEST={name} SEED={seed}"
+                    "{part}: an extra test fails, which costs no points: {what}; {label}: make test-{part} TEST={name} SEED={seed}"
                 ));
             }
         };

@@ -7,6 +7,7 @@ use std::{
 };
 
 use protocol::{Failure, FailureKind, RunRecord, course::is_my_test};
+use runner::words::repetition_label;
 
 use super::{
     files, plausible,
@@ -133,8 +134,9 @@ impl ScoreSheet {
         let replay = report::replay_command(test, &RunGrade { strict: true, ..run.clone() });
         let warning = run.warning.as_deref().unwrap_or_default();
         self.add_note_for_student_and_staff(format!(
-            "{}: a warning, which costs no points: {warning}; replay: {replay}",
-            test.part
+            "{}: a warning, which costs no points: {warning}; {}: {replay}",
+            test.part,
+            repetition_label(test.clock)
         ));
     }
 

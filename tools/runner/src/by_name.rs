@@ -9,7 +9,13 @@ use std::{env, path::Path, process::Command};
 use protocol::{Clock, LIST_ARGUMENT, TestCase, TestKind, TestListing, TraceMode};
 use tokio::runtime::Builder;
 
-use crate::{child, failure, order::new_run_spec, seed, words::clock_option, workspace};
+use crate::{
+    child, failure,
+    order::new_run_spec,
+    seed,
+    words::{clock_option, repetition_label},
+    workspace,
+};
 
 /// Defines a `#[test]` for each official test of a suite. The arguments are the suite's program and
 /// then, for each part, a module name, the part, and the test names. Write `_` for a space in a
@@ -58,8 +64,9 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     if let Some(failed) = ended.record.failure {
         let report = failure::format_failure_report(case.name, &failed);
         let clock = clock_option(if case.real_clock { Clock::Virtual } else { clock });
+        let label = repetition_label(spec.clock);
         panic!(
-            "\n{report}    replay: make test-{part} TEST={part}/{} SEED={seed}{clock}\n",
+            "\n{report}    {label}: make test-{part} TEST={part}/{} SEED={seed}{clock}\n",
             name.replace(' ', ".")
         );
     }

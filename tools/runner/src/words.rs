@@ -1,5 +1,7 @@
 //! The text of test reports, both that of the course's own tests and our additions.
 
+use std::fmt::Display;
+
 use protocol::{Clock, Section};
 
 /// The line that introduces the warning of a single run that passed. `lab watch` looks for it.
@@ -18,6 +20,22 @@ pub fn clock_option(clock: Clock) -> &'static str {
     match clock {
         Clock::Virtual => "",
         Clock::Real => " CLOCK=real",
+    }
+}
+
+/// Returns the label of the command that repeats a run. Only the virtual clock gives the same run.
+pub fn repetition_label(clock: Clock) -> &'static str {
+    match clock {
+        Clock::Virtual => "replay",
+        Clock::Real => "run again",
+    }
+}
+
+/// Returns the remark after a command's first `seed`, which says whether it replays the runs.
+pub fn clock_and_replay_note(clock: Clock, seed: impl Display) -> String {
+    match clock {
+        Clock::Virtual => format!("{}; replay with SEED={seed}", clock_name(clock)),
+        Clock::Real => format!("{}; each run is different", clock_name(clock)),
     }
 }
 

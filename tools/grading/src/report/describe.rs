@@ -1,7 +1,7 @@
 //! Describes the result of a test for human readers.
 
 use protocol::{Clock, Failure, TestKind};
-use runner::{failure, output::indented, select, suites};
+use runner::{failure, output::indented, select, suites, words::repetition_label};
 
 use super::redact::HIDDEN_SEED_PLACEHOLDER;
 use crate::{
@@ -103,7 +103,7 @@ fn shortened_run_report(
         text += &format!("    printed:\n{}", indented(&run.output, 8));
     }
     shorten(&text, PartToKeep::Lines(lines_max))
-        + &format!("    replay: {}\n", replay_command(test, run))
+        + &format!("    {}: {}\n", repetition_label(test.clock), replay_command(test, run))
 }
 
 /// Returns the command with which a student can replay the run, or `hidden seed` if its seed is

@@ -7,8 +7,7 @@ use protocol::{Failure, RunMessage, TestCase, course::edition_of};
 use runner::{
     child::SectionEvent,
     words::{
-        clock_name, clock_option, package_summary_lines, pass_line, passed_line, run_line,
-        title_line,
+        clock_and_replay_note, package_summary_lines, pass_line, passed_line, run_line, title_line,
     },
 };
 
@@ -176,13 +175,8 @@ impl<W: Write> GoTestReporter<W> {
 
 impl<W: Write> Reporter for GoTestReporter<W> {
     fn start(&mut self, plan: &Plan) -> io::Result<()> {
-        let (seed, clock) = (plan.seed, plan.clock);
-        writeln!(
-            self.out,
-            "seed {seed} ({}; replay with SEED={seed}{})",
-            clock_name(plan.effective_clock()),
-            clock_option(clock)
-        )?;
+        let note = clock_and_replay_note(plan.effective_clock(), plan.seed);
+        writeln!(self.out, "seed {} ({note})", plan.seed)?;
         self.out.flush()
     }
 

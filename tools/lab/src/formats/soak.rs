@@ -3,10 +3,7 @@
 
 use std::io::{self, Write};
 
-use runner::{
-    bar::Bar,
-    words::{clock_name, clock_option},
-};
+use runner::{bar::Bar, words::clock_and_replay_note};
 
 use crate::{
     explaining::failure,
@@ -37,13 +34,8 @@ impl<W: Write> ManyRunsReporter<W> {
 
 impl<W: Write> Reporter for ManyRunsReporter<W> {
     fn start(&mut self, plan: &Plan) -> io::Result<()> {
-        let (seed, clock) = (plan.seed, plan.clock);
-        let (name, option) = (clock_name(plan.effective_clock()), clock_option(clock));
-        writeln!(
-            self.out,
-            "seed {seed} and up, {} runs per test ({name}; replay with SEED=…{option})",
-            plan.runs
-        )?;
+        let note = clock_and_replay_note(plan.effective_clock(), "…");
+        writeln!(self.out, "seed {} and up, {} runs per test ({note})", plan.seed, plan.runs)?;
         self.out.flush()
     }
 

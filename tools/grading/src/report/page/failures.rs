@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use itertools::Itertools;
 use maud::{Markup, html};
-use protocol::Failure;
+use protocol::{Clock, Failure};
 
 use crate::{
     report::describe,
@@ -87,7 +87,7 @@ fn render_failure_box(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
                 @if run.hidden {
                     p { "The seed of this run is hidden. To search for another seed that fails, run: " code.command { "make soak-" (test.part) " TEST=" (test.name) } }
                 } @else {
-                    p { "To replay this run: " code.command { (describe::replay_command(test, run)) } }
+                    p { @if test.clock == Clock::Real { "To run this test again: " } @else { "To replay this run: " } code.command { (describe::replay_command(test, run)) } }
                 }
                 details { summary { "The full report of this run" } pre { (describe::failed_run_report(test, run, failure).trim_end()) } }
             }
