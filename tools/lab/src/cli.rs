@@ -262,7 +262,7 @@ pub(super) struct LogsArgs {
     /// A trace from `lab test --trace FILE` or from a failed run; at most 1000 MB
     pub(super) file: PathBuf,
     /// Only these topics: TIMER VOTE LEADER TERM LOG COMMIT APPLY PERSIST SNAP NET CRASH CLIENT
-    /// SHARD TEST NOTE
+    /// SHARD PROC APP RPC PRINT TEST NOTE
     #[arg(long, value_name = "TOPIC", value_delimiter = ',', value_parser = PossibleValuesParser::new(TOPICS), ignore_case = true, hide_possible_values = true)]
     pub(super) topic: Vec<String>,
     /// Only these servers, by their names in the trace

@@ -15,6 +15,7 @@ use runner::{
     },
     output::{indented, wrap},
     replace::check_may_overwrite,
+    words::repetition_label,
 };
 use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
 
@@ -24,7 +25,11 @@ use crate::{
         screen::{Explanation, Part},
         task_lines,
     },
-    running::{plan::Job, replay, report::JobOutcome},
+    running::{
+        plan::{Job, runs_programs},
+        replay,
+        report::JobOutcome,
+    },
 };
 
 /// The maximum number of lines in the report of a failure.
@@ -91,6 +96,8 @@ pub(crate) struct Report {
     pub(crate) file: Option<PathBuf>,
     /// The lines about the trace's file.
     trace_lines: String,
+    /// The command that shows the whole timeline, if the run has one.
+    pub(crate) timeline_command: Option<String>,
     /// The line with the command that replays the run.
     replay: String,
     /// The line with the most useful other command, if there is one.
@@ -121,7 +128,7 @@ impl Report {
         let mut report = Report {
             heading: heading_and_short_message(job, outcome).0,
             trace_lines: events.unwrap_or_default(),
-            replay: format!("    replay: {}\n", replay_command_for_outcome(job, outcome)),
+            replay: format!("    {}\n", replay_line(job, outcome)),
             ..Report::default()
         };
         let Some(failure) = &outcome.record.failure else {
@@ -137,6 +144,9 @@ impl Report {
         let mut explanation = explain_failure(&outcome.record, failure, diagnosis.as_ref());
         explanation.add(Part::Notes, &notes);
         let diagnosed = add_diagnosis(&mut explanation, diagnosis.as_ref(), cause);
+        let timeline = trace.as_ref().filter(|trace| trace.has_processes());
+        let last_events = timeline.map(last_events::end_of_timeline);
+        explanation.add(Part::LastEvents, last_events.as_deref().unwrap_or_default());
         let symptom = trace.as_ref().and_then(TracedFailure::find).map(|found| found.symptom);
         let needs_others = !has_cause && task_lines::may_come_from_waiting(failure, symptom);
         task_lines::add_tasks(&mut explanation, &outcome.record, diagnosis.as_ref(), needs_others);
@@ -163,7 +173,9 @@ impl Report {
         report.trace_lines.extend(readable.and_then(|file| time_line_advice(job, file)));
         Report {
             explanation,
-            undiagnosed_trace: trace.filter(|_| diagnosis.is_none() && cause.is_none()),
+            timeline_command: timeline_command(job, outcome).filter(|_| last_events.is_some()),
+            undiagnosed_trace: trace
+                .filter(|_| diagnosis.is_none() && cause.is_none() && last_events.is_none()),
             next: commands.first().map(|(_, line)| format!("    next: {line}\n")),
             is_worth_shrinking: needs_shrinking
                 && outcome.record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX,
@@ -185,7 +197,9 @@ impl Report {
     pub(crate) fn last_screen(mut self, title: &str, faults: &str) -> String {
         self.explanation.lines_mut(Part::Message).retain(|line| !is_lab_1_verdict_line(line));
         let command = self.next.as_ref().filter(|_| self.needs_next).unwrap_or(&self.replay);
-        let ending = indented(faults, 4) + &self.file_line() + command;
+        let timeline = self.timeline_command.iter().map(|line| format!("    timeline: {line}\n"));
+        let ending =
+            indented(faults, 4) + &self.file_line() + &timeline.collect::<String>() + command;
         let used = title.lines().count() + ending.lines().count() + TOTALS_LINE_COUNT;
         format!("{title}{}{ending}", self.explanation.fit(REPORT_LINES_MAX.saturating_sub(used)))
     }
@@ -247,8 +261,8 @@ fn explain_failure(
     for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
         explanation.add(Part::Places, &indented(place, 4));
     }
-    // A diagnosis or a stated cause is more precise than the servers' states. In real time there is
-    // no trace, so those states are the only evidence.
+    // A diagnosis or a stated cause is more precise than the servers' states. In real time there
+    // may be no other evidence.
     if diagnosis.is_none() && (failure.stated_cause().is_none() || record.clock == Clock::Real) {
         let mut servers = failure.servers.clone();
         servers.retain(|line| Some(line.as_str()) != failure.stated_cause());
@@ -304,6 +318,15 @@ fn time_line_advice(job: &Job, trace: &Path) -> Option<String> {
         .then(|| format!("    time line: make view FILE={}\n", shell::quote_path(trace)))
 }
 
+/// Returns the command that shows the timeline of a run's processes, if it has one.
+pub(crate) fn timeline_command(job: &Job, outcome: &JobOutcome) -> Option<String> {
+    outcome.trace.as_deref().filter(|_| runs_programs(&job.case)).map(logs_command)
+}
+
+fn logs_command(trace: &Path) -> String {
+    format!("make logs FILE={}", shell::quote_path(trace))
+}
+
 /// Returns the commands that help with this failure, each with its label, the most useful first.
 fn suggested_commands(
     job: &Job,
@@ -314,11 +337,9 @@ fn suggested_commands(
     diagnosis: Option<&Diagnosis>,
 ) -> Vec<(&'static str, String)> {
     let clock = outcome.record.clock;
-    let look = (
-        "look",
-        readable_trace
-            .map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::quote_path(file))),
-    );
+    // No invariant is checked on a timeline of processes, so it has no first wrong event.
+    let option = if runs_programs(&job.case) { "" } else { " ARGS=--first-bad" };
+    let look = ("look", readable_trace.map(|file| logs_command(file) + option));
     let debug = ("debug", replay::debug_command(job, clock, failure));
     let hint = ("hint", replay::hint_command(&job.case));
     // After a diagnosis, the first wrong event only repeats the report.
@@ -423,6 +444,12 @@ pub(crate) fn one_line_report(job: &Job, outcome: &JobOutcome) -> String {
     let kind = failure.map_or("fault", |failure| failure_kind_name(failure.kind));
     let seconds = failure.map_or(outcome.record.seconds, |failure| failure.seconds);
     format!("--- FAIL: {} ({seconds:.2}s) SEED={} {kind}: {first_line}\n", job.case.name, job.seed)
+}
+
+/// Returns the command that repeats this run, with a label that says whether it is a replay.
+pub(crate) fn replay_line(job: &Job, outcome: &JobOutcome) -> String {
+    let label = repetition_label(outcome.record.clock);
+    format!("{label}: {}", replay_command_for_outcome(job, outcome))
 }
 
 /// Returns the command that replays this run.

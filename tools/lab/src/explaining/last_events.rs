@@ -4,7 +4,11 @@ use std::path::Path;
 
 use diagnosis::Line;
 use protocol::shell;
-use trace::{Event, EventKind, Name, Trace, invariants::suspect};
+use trace::{
+    Event, EventKind, Name, Trace,
+    fold::{Row, fold_events},
+    invariants::suspect,
+};
 
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER_MESSAGE: &str = "expected one leader, got none";
@@ -25,9 +29,30 @@ const LINE_CHARS_MAX: usize = 120;
 /// Returns the details for a full report: the last events of every server and, in a run with
 /// shards, the history of the key that the failure is about.
 pub(crate) fn full_report_details(trace: &Trace) -> String {
+    if trace.has_processes() {
+        return end_of_timeline(trace);
+    }
     let events =
         |server: &String| format_last_events(trace, server, EVENTS_PER_SERVER_MAX, |_| true);
     key_history(trace).unwrap_or_default() + &trace.servers().iter().map(events).collect::<String>()
+}
+
+/// Returns the last events of all processes together under a heading, with polling folded.
+pub(crate) fn end_of_timeline(trace: &Trace) -> String {
+    const ROWS_MAX: usize = 60;
+    let events: Vec<&Event> = trace.events.iter().collect();
+    let rows = fold_events(&events, &[], |event| !event.server().is_empty());
+    let format_row = |row: &Row| {
+        let event = events[row.first_event_index()];
+        let what = match row {
+            Row::Event(_) => format!("{}: {}", event.server(), event.log_line()),
+            Row::Folded(folded) => format!("⋮ {}", folded.text),
+        };
+        let line = format!("    {:>8.3} {what}", event.micros() as f64 / 1e6);
+        trace::truncate_with_ellipsis(&line, LINE_CHARS_MAX - 1) + "\n"
+    };
+    let last = rows[rows.len().saturating_sub(ROWS_MAX)..].iter().map(format_row);
+    format!("    last events:\n{}", last.collect::<String>())
 }
 
 /// Returns the last events of every server, in at most `room` lines. It leaves out connections and

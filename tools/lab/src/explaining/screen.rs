@@ -25,12 +25,14 @@ pub(crate) enum Part {
     InvolvedTasks,
     /// The lines of other tasks.
     OtherTasks,
+    /// A heading, and the last events of a timeline of processes.
+    LastEvents,
 }
 
 const ALL: usize = usize::MAX;
 
 /// The order in which the parts get room. Each step lets a part grow to this many lines.
-const PRIORITIES: [(Part, usize); 19] = [
+const PRIORITIES: [(Part, usize); 20] = [
     (Part::Message, 2),
     (Part::Cause, ALL),
     (Part::Notes, ALL),
@@ -50,9 +52,10 @@ const PRIORITIES: [(Part, usize); 19] = [
     (Part::InvolvedTasks, ALL),
     (Part::Servers, ALL),
     (Part::OtherTasks, ALL),
+    (Part::LastEvents, ALL),
 ];
 
-const PART_COUNT: usize = Part::OtherTasks as usize + 1;
+const PART_COUNT: usize = Part::LastEvents as usize + 1;
 
 /// The lines of each part of an explanation, with the most important first.
 #[derive(Clone, Default)]
@@ -78,11 +81,17 @@ impl Explanation {
             *count += added;
             room -= added;
         }
+        if counts[Part::LastEvents as usize] == 1 {
+            // There is room only for the heading.
+            counts[Part::LastEvents as usize] = 0;
+        }
         let mut text = String::new();
         for (index, (lines, count)) in self.0.iter().zip(counts).enumerate() {
-            // The first event is the client's call, and the last ones are closest to the fault.
-            let from_end =
-                if index == Part::Evidence as usize { count.saturating_sub(1) } else { 0 };
+            // The first line is the client's call or a heading, and the last ones are closest to
+            // the fault.
+            let has_events =
+                [Part::Evidence, Part::LastEvents].map(|it| it as usize).contains(&index);
+            let from_end = if has_events { count.saturating_sub(1) } else { 0 };
             for line in lines[..count - from_end].iter().chain(&lines[lines.len() - from_end..]) {
                 text += line;
                 text.push('\n');

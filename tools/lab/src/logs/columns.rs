@@ -64,9 +64,10 @@ impl<'a> Layout<'a> {
         let width = question.width.unwrap_or(terminal);
         let column = width.saturating_sub(TIME_WIDTH) / servers.len().max(1);
         let fits = column >= COLUMN_WIDTH_MIN;
-        // With `--first-bad`, fall back to a list if the columns do not fit. But if the user gave a
-        // `--width` that is too narrow, report an error.
-        let list = question.list || (question.first_bad && question.width.is_none() && !fits);
+        // With `--first-bad`, or for a job's many processes, fall back to a list if the columns do
+        // not fit. But if the user gave a `--width` that is too narrow, report an error.
+        let may_fall_back = question.first_bad || trace.has_processes();
+        let list = question.list || (may_fall_back && question.width.is_none() && !fits);
         if !fits && !list {
             return Err(WidthTooSmallError { width, servers: servers.len() });
         }

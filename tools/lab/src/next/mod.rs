@@ -6,12 +6,15 @@
 //! | `check` | decides whether the rules of one milestone hold |
 //! | `requirements` | finds the tests of a milestone, and the rule that a run has broken |
 //! | `runs` | runs their tests on a fixed number of seeds |
-//! | `screen` | has the texts |
+//! | `overlap` | runs tests of real processes together, also across milestones |
+//! | `screen`, `status_line` | have the texts |
 
 mod check;
+mod overlap;
 pub(crate) mod requirements;
 mod runs;
 mod screen;
+mod status_line;
 mod walk;
 
 use std::io;
@@ -164,6 +167,7 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
     if !places.iter().any(|place| has_rules(&place)) {
         print_note("note: there are no rules to check; `make next` runs the official tests");
     }
+    checker.plan_ahead(places, Scope::Rules);
     for &place in places.iter().filter(has_rules) {
         let unmet = checker.check(place, Scope::Rules).await?;
         let word = match unmet {

@@ -11,7 +11,7 @@ use super::{
     walk::Stop,
 };
 use crate::{
-    explaining::failure::{build_and_save_report, replay_command_for_outcome, shortened_line},
+    explaining::failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
     running::report::JobOutcome,
 };
 
@@ -19,6 +19,8 @@ use crate::{
 const WIDTH_MAX: usize = 96;
 /// The number of lines about a failed attempt. The full report is in a file.
 const EXPLANATION_LINES_MAX: usize = 12;
+/// The number of further lines for a run with a timeline, which takes the place of a diagnosis.
+const TIMELINE_LINES: usize = 10;
 /// The number of lines of a test's message in a brief description.
 const MESSAGE_LINES_MAX: usize = 6;
 
@@ -95,6 +97,29 @@ pub(super) fn all_reached(
     text.trim_end().to_owned()
 }
 
+/// Says that a milestone does not hold the learner back, while later ones are still checked.
+pub(super) fn passed_milestone(
+    checker: &Checker,
+    Place { step, index, milestone }: Place,
+) -> String {
+    let result = match checker.mark_of(step, milestone) {
+        Mark::Reached => "passed",
+        Mark::Unchecked => "not fully checked",
+        Mark::Skipped => "open",
+    };
+    format!("milestone {}, {}: {result}", index + 1, milestone.title)
+}
+
+/// Gives the task of a new milestone whose checks are still running.
+pub(super) fn task_during_check(place: Place) -> String {
+    format!(
+        "milestone {} is new. While its checks run (Ctrl-C stops them), here is its task:\n{}    read: {}",
+        place.index + 1,
+        wrapped(place.milestone.task),
+        section(place)
+    )
+}
+
 /// Names a milestone, for `lab watch`.
 pub(super) fn one_line(Place { step, index, milestone }: Place) -> String {
     let (number, count, title) = (index + 1, milestones_of(step).len(), milestone.title);
@@ -136,11 +161,14 @@ pub(super) fn failed_check(checker: &Checker, unmet: &Unmet) -> String {
     // Without saved results, the earlier choices have to be repeated.
     let earlier = checker.skipped.iter().filter(|_| checker.saved.is_none());
     let names: Vec<String> = earlier.cloned().chain([name.replace(' ', "-")]).collect();
-    let mut text = heading(unmet) + &report.explanation(EXPLANATION_LINES_MAX);
+    let room =
+        EXPLANATION_LINES_MAX + report.timeline_command.as_ref().map_or(0, |_| TIMELINE_LINES);
+    let mut text = heading(unmet) + &report.explanation(room);
     text += &format!("\nTo go on without {skipped}, which leaves the milestone open:\n");
     text += &format!("    {} ARGS=--skip={}\n\n", make_next(checker, place.step), names.join(","));
     text.extend(report.file.map(|file| format!("report: {}\n", file.display())));
-    text += &format!("replay: {}\n", replay_command_for_outcome(job, run));
+    text.extend(report.timeline_command.map(|command| format!("timeline: {command}\n")));
+    text += &format!("{}\n", replay_line(job, run));
     text.extend(broken.map(|(place, _)| format!("read:   {}\n", section(place))));
     text
 }
@@ -150,7 +178,9 @@ pub(super) fn failed_check_in_brief(unmet: &Unmet) -> String {
     let lines = unmet.run.record.failure.iter().flat_map(|failure| failure.message.lines());
     let mut text = heading(unmet);
     text.extend(lines.take(MESSAGE_LINES_MAX).map(|line| wrapped(&shortened_line(line))));
-    text + &format!("replay: {}\n", replay_command_for_outcome(&unmet.job, &unmet.run))
+    let timeline = timeline_command(&unmet.job, &unmet.run);
+    text.extend(timeline.map(|command| format!("timeline: {command}\n")));
+    text + &replay_line(&unmet.job, &unmet.run) + "\n"
 }
 
 /// Names the rule that a run has proved broken. Without such a rule, says what has happened.

@@ -228,7 +228,7 @@ impl Plan {
         // have whole seconds to spare. The checks of rules, whose runs are listed, wait for events.
         // Some other extra tests have less time, so those stay in a queue.
         let has_time = job.case.kind == TestKind::Official || !self.listed_seeds.is_empty();
-        let only_sleeps = has_time && !lab_of_part(job.case.part).programs.is_empty();
+        let only_sleeps = has_time && runs_programs(&job.case);
         if may_overlap && (job.case.kind == TestKind::Threaded || only_sleeps) {
             // These tests mostly wait, and should not delay other runs.
             None
@@ -312,6 +312,11 @@ impl Plan {
     }
 }
 
+/// Returns whether the test starts its lab's programs as real processes, as in MapReduce.
+pub(crate) fn runs_programs(case: &TestCase) -> bool {
+    !lab_of_part(case.part).programs.is_empty()
+}
+
 /// Checks that `file` can be opened for writing, as the run will later open it, without changing
 /// its contents.
 fn check_writable(file: &Path) -> io::Result<()> {
@@ -364,6 +369,6 @@ fn fully_selected_packages(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static
 }
 
 /// Returns the number of CPU cores, or 1 if it is unknown.
-fn cpu_core_count() -> NonZeroUsize {
+pub(crate) fn cpu_core_count() -> NonZeroUsize {
     thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
 }

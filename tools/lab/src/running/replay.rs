@@ -9,12 +9,17 @@ use runner::{child::FinishedRun, failure::is_handout_todo_panic};
 
 use crate::{
     hints,
-    running::{determinism, plan::Job, report::JobOutcome, session::JobContext},
+    running::{
+        determinism,
+        plan::{Job, runs_programs},
+        report::JobOutcome,
+        session::JobContext,
+    },
     view,
 };
 
-/// Returns the `make` command that replays the run. If `twice` is true, the command also checks
-/// determinism.
+/// Returns the `make` command that replays the run, or on the real clock runs its test again. If
+/// `twice` is true, the command also checks determinism.
 pub(crate) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
@@ -25,7 +30,9 @@ pub(crate) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
         None if job.strict && !job.case.kind.is_strict() => " ARGS=--strict".to_owned(),
         None => String::new(),
     };
-    format!("make test-{part} TEST={pattern} SEED={}{clock}{check}{arguments}{raft}", job.seed)
+    // The seed has no influence on real processes.
+    let seed = if runs_programs(&job.case) { String::new() } else { format!(" SEED={}", job.seed) };
+    format!("make test-{part} TEST={pattern}{seed}{clock}{check}{arguments}{raft}")
 }
 
 /// Returns the command that opens the run in a debugger. Returns `None` unless the failure is a
@@ -81,8 +88,7 @@ pub(crate) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Opti
 /// Returns whether `lab shrink` can reduce this failed run to fewer faults. That requires a run
 /// whose message and server faults were chosen at random, and that does not take minutes.
 pub(crate) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool {
-    let has_network = course::lab_of_part(job.case.part).programs.is_empty()
-        && !["labgob", "labrpc"].contains(&job.case.part);
+    let has_network = !runs_programs(&job.case) && !["labgob", "labrpc"].contains(&job.case.part);
     let has_random_faults = clock == Clock::Virtual && job.schedule.is_none();
     let is_quick = !failure.kind.is_framework_or_machine_fault()
         && !is_hang(failure)

@@ -17,7 +17,7 @@ use runner::{
 use crate::{
     next::requirements::{is_official, is_tolerated, official_tests, required_tests},
     running::{
-        plan::{Job, Plan},
+        plan::{Job, Plan, runs_programs},
         replay::{is_hang, replay_command},
         report::JobOutcome,
     },
@@ -72,6 +72,10 @@ impl SavedResults {
             return;
         }
         self.update(step, &job.case, |record, code| {
+            // A test of real processes is run again without its seed, so any pass shows the fix.
+            if runs_programs(&job.case) && outcome.passed() && outcome.skip_reason().is_none() {
+                record.failing.retain(|old| old.code == code);
+            }
             if outcome.passed() || is_tolerated(&job.case, outcome) {
                 return record.add_run_without_failure(job.seed, outcome.skip_reason().is_some());
             }

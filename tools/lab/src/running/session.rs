@@ -24,7 +24,7 @@ use crate::running::{
 pub(crate) struct TemporaryFolder(PathBuf);
 
 impl TemporaryFolder {
-    fn new() -> io::Result<Self> {
+    pub(crate) fn new() -> io::Result<Self> {
         let folder =
             env::temp_dir().join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
         // `create_dir` fails if the folder exists, so someone else's folder is never used or

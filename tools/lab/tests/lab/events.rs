@@ -7,13 +7,16 @@ use protocol::TestKind;
 use test_support::{LabRunner, all_test_cases, output_to_string};
 use trace::{EventKind, TOPICS, Trace};
 
+use crate::lab_1_failures::build_lab_1_programs;
+
 /// Decodes every event of one run of each part. Together, the runs must cover all topics.
 #[test]
 fn every_event_of_every_part_can_be_decoded() {
     let (mut parts, mut topics) = (BTreeSet::new(), BTreeSet::new());
+    build_lab_1_programs();
     for case in all_test_cases().iter().filter(|case| case.kind == TestKind::Official) {
-        // Lab 1 and the codec have no network, and so no events.
-        if !case.part.starts_with(['2', '3', '4']) || !parts.insert(case.part) {
+        // The codec has no events.
+        if !case.part.starts_with(['1', '2', '3', '4']) || !parts.insert(case.part) {
             continue;
         }
         let (lab, name) = (LabRunner::new(), format!("{}/{}", case.part, case.name));

@@ -13,10 +13,11 @@ use std::{
 
 use test_support::{LabRunner, assert_contains_all, output_to_string};
 
-/// Builds the programs of Lab 1, because the test needs `mrsequential`.
-fn build_lab_1_programs() {
+/// Builds the programs of Lab 1, which its suite starts.
+pub(crate) fn build_lab_1_programs() {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.args(["build", "--quiet", "--workspace", "--bin", "mrsequential"]);
+    command.args(["build", "--quiet", "--workspace"]);
+    command.args(["--bin=mrcoordinator", "--bin=mrsequential", "--bin=mrworker"]);
     assert!(
         command.current_dir(env!("CARGO_MANIFEST_DIR")).status().expect("cargo starts").success()
     );
@@ -110,7 +111,7 @@ echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
         &printed,
         &[
             "tasks done: 0 of 8 maps, 0 of 10 reduces",
-            "map task 6 was given to worker 7 at",
+            "map task 6 was given to process 7 at",
             "which died at",
             "the task has not been reassigned",
         ],
@@ -132,7 +133,26 @@ exec 2>&-; echo $$ >> pid; exit 1";
         &run_wc_test_with_scripts(&coordinator, worker),
         &[
             "(has exited): Error: opening mr-7-0: No such file\n",
+            "map task 6 was given to worker ",
             "which has exited without reporting it",
         ],
     );
+}
+
+/// The scripts report no events, like a solution from an old handout.
+#[test]
+fn the_report_ends_with_the_prints_of_processes_that_have_exited_and_promises_no_replay() {
+    let printed = run_wc_test_with_scripts("echo listening; sleep 3; echo done >&2", "exit 0");
+    assert_contains_in_order(
+        &printed,
+        &[
+            "(real clock; each run is different)",
+            "last events:",
+            "worker 3: PROC exits",
+            "coordinator: PRINT done",
+            "coordinator: PROC exits (exit status: 0)",
+            "run again: make test-1 TEST=",
+        ],
+    );
+    assert!(!printed.contains("replay") && !printed.contains("SEED="), "{printed}");
 }

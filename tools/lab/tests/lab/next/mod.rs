@@ -1,5 +1,6 @@
 //! Tests how `lab next` checks and shows the rules of milestones.
 
+mod real_processes;
 mod saved_results;
 mod stand_in;
 

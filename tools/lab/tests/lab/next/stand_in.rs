@@ -1,4 +1,4 @@
-//! A learner's workspace with stand-ins for the compiler and for the suite of Lab 2.
+//! A learner's workspace with stand-ins for the compiler and for the suite of Lab 1 or 2.
 //!
 //! Its sources are lines of shell. The compiler joins them into a script that lists the tests of
 //! the real rules and speaks a suite's protocol. A source may set `result`, which depends on the
@@ -17,7 +17,7 @@ use progress::{BuildStart, CodeVersion, StepProgress};
 use protocol::{
     Failure, FailureKind, JudgedRule, Judgement, LIST_ARGUMENT, Section, TestCase, TestKind,
     TestListing,
-    course::{Step, steps_selected_by},
+    course::{Lab, Step, steps_selected_by},
 };
 use serde_json::json;
 use test_support::{LabRunner, output_to_string};
@@ -46,19 +46,28 @@ pub(super) fn source(runs: &str, result: &str) -> String {
 
 pub(super) struct Workspace {
     lab: LabRunner,
+    tested: &'static Lab,
 }
 
 impl Workspace {
     /// Creates and builds a workspace that passes every test. On the real clock, each runs once.
     pub(super) fn new(real_clock: bool) -> Self {
-        let workspace = Self { lab: LabRunner::new() };
+        Self::of_lab(step("2A").lab(), real_clock)
+    }
+
+    /// Works like `new`, for the tests of this lab. Their source is still the file `RAFT`.
+    pub(super) fn of_lab(tested: &'static Lab, real_clock: bool) -> Self {
+        let workspace = Self { lab: LabRunner::new(), tested };
         workspace.write("Cargo.toml", "metadata = { course = \"2022\" }");
         for file in ["labrpc/Cargo.toml", RAFT, LABRPC, "lab.rs", "programs/lab"] {
             workspace.write(file, "");
         }
         workspace.write("programs/lab.d", "lab: lab.rs");
-        workspace.write("programs/raft-suite.d", &format!("raft-suite: {LABRPC} {RAFT}"));
-        workspace.write("head.sh", &head_of_suite(real_clock));
+        for name in tested.programs.iter().chain([&tested.suite]) {
+            workspace.write(&format!("programs/{name}"), "");
+            workspace.write(&format!("programs/{name}.d"), &format!("{name}: {LABRPC} {RAFT}"));
+        }
+        workspace.write("head.sh", &head_of_suite(tested, real_clock));
         workspace.write("tail.sh", &tail_of_suite());
         workspace.build();
         workspace
@@ -90,13 +99,15 @@ impl Workspace {
         // Cargo takes longer to start than a tick of the file system's clock.
         thread::sleep(Duration::from_millis(20));
         work();
-        start.record(&self.root().join("programs"), &["raft-suite", "lab"])
+        let programs = [&[self.tested.suite, "lab"], self.tested.programs].concat();
+        start.record(&self.root().join("programs"), &programs)
     }
 
     /// Replaces the suite's program, as a plain `cargo build` would.
     pub(super) fn compile(&self) {
         let script = format!(
-            "cat head.sh {LABRPC} {RAFT} tail.sh >new && chmod +x new && mv new programs/raft-suite"
+            "cat head.sh {LABRPC} {RAFT} tail.sh >new && chmod +x new && mv new programs/{}",
+            self.tested.suite
         );
         let status = Command::new("sh").args(["-c", &script]).current_dir(self.root()).status();
         assert!(status.expect("there is a shell").success());
@@ -109,6 +120,14 @@ impl Workspace {
         let output = command.env("LAB_SUITES", self.root().join("programs")).output();
         let output = output.expect("lab can be started");
         (output.status.code(), output_to_string(&[output.stdout, output.stderr].concat()))
+    }
+
+    /// Runs `lab` with its standard error in the file `notes`, and returns its standard output.
+    pub(super) fn run_with_notes_in_file(&self, arguments: &[&str]) -> String {
+        let notes = fs::File::create(self.root().join("notes")).expect("the file can be written");
+        let mut command = self.lab.command(arguments);
+        let output = command.env("LAB_SUITES", self.root().join("programs")).stderr(notes).output();
+        output_to_string(&output.expect("lab can be started").stdout)
     }
 
     /// Runs `lab`, checks its exit status, and returns its output.
@@ -135,10 +154,10 @@ impl Workspace {
     }
 }
 
-/// Returns the tests of all rules of Lab 2, and for each part two official tests and an extra one.
-fn listing(real_clock: bool) -> TestListing {
+/// Returns the tests of all rules of a lab, and for each part two official tests and an extra one.
+fn listing(lab: &Lab, real_clock: bool) -> TestListing {
     let mut tests = Vec::new();
-    for step in step("2A").lab().steps() {
+    for step in lab.steps() {
         let rules = milestones_of(step).iter().flat_map(|milestone| milestone.rules);
         let extra = rules.flat_map(|rule| rule.tests).map(|name| (*name, TestKind::Extra));
         let official = ["TestFirst", "TestSecond"].map(|name| (name, TestKind::Official));
@@ -151,7 +170,7 @@ fn listing(real_clock: bool) -> TestListing {
     TestListing::new(true, tests)
 }
 
-fn head_of_suite(real_clock: bool) -> String {
+fn head_of_suite(lab: &Lab, real_clock: bool) -> String {
     format!(
         r#"#!/bin/sh
 [ "$1" = {LIST_ARGUMENT} ] && echo '{}' && exit
@@ -161,7 +180,7 @@ field nonce; nonce=$value; field part; part=$value; field test; test=$value; fie
 echo "$test:$seed" >>runs
 result=pass
 "#,
-        listing(real_clock).to_json()
+        listing(lab, real_clock).to_json()
     )
 }
 
