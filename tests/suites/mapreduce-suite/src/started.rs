@@ -237,7 +237,7 @@ impl ProcessList {
                 _ if one.end == ExitState::Settled => {}
                 Some(message) => messages.push(one.describe(&message)),
                 None if one.has_exited() && !has_timeline => {
-                    quiet.push(one.describe("(no output)"))
+                    quiet.push(one.describe("(no output)"));
                 }
                 None => {}
             }
