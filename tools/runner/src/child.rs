@@ -13,14 +13,17 @@ use protocol::{JsonLine, RUN_ARGUMENT, RunMessage, RunRecord, RunSpec};
 use tokio::{
     net::UnixStream,
     process::{Child, ChildStderr, ChildStdout, Command},
-    time::{Instant, sleep, timeout},
+    time::{Instant, MissedTickBehavior, interval_at, timeout},
 };
 
 use crate::{
     activity::ProcessGroupActivity,
     family::{self, ProcessGroup},
+    interference::Circumstances,
     machine::{oom_kill_count, peak_child_memory},
+    pauses::{SupervisionClock, TICK_INTERVAL},
     real_paths::with_real_paths,
+    signals::restore_default_hang_up,
     source::{Output, StreamReader},
     verdict::{ProcessExit, ReceivedMessages, final_run_record, start_failure_record},
 };
@@ -41,6 +44,9 @@ pub struct FinishedRun {
     pub record: RunRecord,
     /// What the run printed, apart from what was passed on in [`SectionEvent`]s.
     pub output: Output,
+    /// A cause of the run's failure for which either the machine or the code may be to blame, such
+    /// as a SIGKILL.
+    pub possible_machine_fault: Option<String>,
 }
 
 /// Reports that a section of a test has begun or ended. A section is a part of a test that has its
@@ -73,16 +79,29 @@ pub async fn run(
             return FinishedRun {
                 record: start_failure_record(spec, &error),
                 output: Output::default(),
+                possible_machine_fault: None,
             };
         }
     };
     let mut exit = process.read_until_exit(spec, live).await;
-    if exit.is_sigkill() && oom_kill_count() > killed {
+    let had_oom_kill = oom_kill_count() > killed;
+    if exit.is_sigkill() && had_oom_kill {
         exit = ProcessExit::OutOfMemory(peak_child_memory());
     }
-    let RunProcess { inbox, output, .. } = process;
-    let record = final_run_record(spec, inbox, &exit, &output.stderr.peek(), started.elapsed());
-    FinishedRun { record: with_real_paths(record), output }
+    let RunProcess { inbox, output, clock, .. } = process;
+    let printed = &output.stderr.peek();
+    let mut record = final_run_record(spec, inbox, &exit, printed, started.elapsed());
+    let seen = Circumstances { spec, exit: &exit, printed, pauses: clock.pauses, had_oom_kill };
+    let mut possible_machine_fault = None;
+    if let Some(failure) = &mut record.failure
+        && !failure.kind.is_framework_or_machine_fault()
+    {
+        match seen.fault_of_pause(failure) {
+            Some(fault) => *failure = fault,
+            None => possible_machine_fault = seen.possible_machine_fault(failure),
+        }
+    }
+    FinishedRun { record: with_real_paths(record), output, possible_machine_fault }
 }
 
 /// The child process of a run, with its socket, its pipes and everything received from it so far.
@@ -98,6 +117,8 @@ struct RunProcess {
     reported: bool,
     output: Output,
     group: ProcessGroup,
+    /// The clock on which the run's deadline is measured.
+    clock: SupervisionClock,
 }
 
 impl RunProcess {
@@ -117,6 +138,7 @@ impl RunProcess {
             // kill reaches all its descendants.
             .process_group(0)
             .kill_on_drop(true);
+        restore_default_hang_up(command.as_std_mut());
         let (mut child, group) = family::start(&mut command)?;
         let missing = || {
             io::Error::other(
@@ -135,6 +157,7 @@ impl RunProcess {
             output: Output::default(),
             child,
             group,
+            clock: SupervisionClock::start(),
         })
     }
 
@@ -145,35 +168,50 @@ impl RunProcess {
         live: Option<&SectionEventCallback>,
     ) -> ProcessExit {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + KILL_DELAY_AFTER_TIME_LIMIT;
-        let last = Instant::now() + limit * TIME_LIMIT_EXTENSION_FACTOR_MAX;
-        let deadline = sleep(limit);
+        let (mut deadline, last) = (limit, limit * TIME_LIMIT_EXTENSION_FACTOR_MAX);
         let (mut heartbeats, mut used) = (0, None);
-        tokio::pin!(deadline);
+        let mut ticks = interval_at(Instant::now() + TICK_INTERVAL, TICK_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let exit = loop {
+            let (mut status, mut printed) = (None, 0);
             tokio::select! {
                 bytes = self.socket.next() => self.receive(&bytes, spec, live).await,
-                bytes = self.stdout.next() => self.output.stdout.push(&bytes),
-                bytes = self.stderr.next() => self.output.stderr.push(&bytes),
-                status = self.child.wait() => break ProcessExit::Ended(status),
-                () = &mut deadline => {
-                    let ProcessGroupActivity { is_runnable, used: now } = self.group.sample_activity();
-                    // The process may be late only because it has not been given a CPU.
-                    let is_starved = is_runnable && now.saturating_sub(*used.get_or_insert(now)) < EXIT_TIME_MAX;
-                    if !is_starved || Instant::now() >= last {
-                        break self.kill_after_deadline().await;
-                    }
-                    deadline.as_mut().reset((Instant::now() + EXIT_TIME_MAX).min(last));
+                bytes = self.stdout.next() => {
+                    printed = bytes.len();
+                    self.output.stdout.push(&bytes);
                 }
+                bytes = self.stderr.next() => {
+                    printed = bytes.len();
+                    self.output.stderr.push(&bytes);
+                }
+                ended = self.child.wait() => status = Some(ended),
+                _ = ticks.tick() => {}
+            }
+            let Self { clock, output, stdout, stderr, .. } = self;
+            clock.advance(|| printed + collect_output(output, stdout, stderr));
+            let now = clock.now;
+            if let Some(status) = status {
+                break ProcessExit::Ended(status);
             }
             if self.inbox.heartbeat_count() != heartbeats && !self.reported {
                 heartbeats = self.inbox.heartbeat_count();
-                deadline.as_mut().reset((Instant::now() + limit).min(last));
+                deadline = (now + limit).min(last);
             }
             // After reporting its result, the process only has to exit, so shorten the deadline.
             if self.inbox.has_result() && !self.reported {
                 self.reported = true;
-                let earlier = deadline.deadline().min(Instant::now() + EXIT_TIME_MAX);
-                deadline.as_mut().reset(earlier);
+                deadline = deadline.min(now + EXIT_TIME_MAX);
+            }
+            if now >= deadline {
+                let ProcessGroupActivity { is_runnable, used: total } =
+                    self.group.sample_activity();
+                // The process may be late only because it has not been given a CPU.
+                let is_starved =
+                    is_runnable && total.saturating_sub(*used.get_or_insert(total)) < EXIT_TIME_MAX;
+                if !is_starved || now >= last {
+                    break self.kill_after_deadline().await;
+                }
+                deadline = (now + EXIT_TIME_MAX).min(last);
             }
         };
         // Kill leftover processes, so they cannot outlive the run or write to the pipes drained
@@ -181,7 +219,7 @@ impl RunProcess {
         self.group.kill();
         let rest = self.socket.drain();
         self.receive(&rest, spec, live).await;
-        self.collect_output();
+        collect_output(&mut self.output, &self.stdout, &self.stderr);
         exit
     }
 
@@ -218,13 +256,19 @@ impl RunProcess {
 
     /// Returns the output that the process has written since the previous call.
     fn take_output(&mut self) -> Output {
-        self.collect_output();
+        collect_output(&mut self.output, &self.stdout, &self.stderr);
         mem::take(&mut self.output)
     }
+}
 
-    /// Moves the bytes that are waiting in the output pipes into `self.output`.
-    fn collect_output(&mut self) {
-        self.output.stdout.push(&self.stdout.drain());
-        self.output.stderr.push(&self.stderr.drain());
-    }
+/// Moves the bytes that are waiting in the pipes into `output`, and returns their number.
+fn collect_output(
+    output: &mut Output,
+    stdout: &StreamReader<ChildStdout>,
+    stderr: &StreamReader<ChildStderr>,
+) -> usize {
+    let (out, err) = (stdout.drain(), stderr.drain());
+    output.stdout.push(&out);
+    output.stderr.push(&err);
+    out.len() + err.len()
 }

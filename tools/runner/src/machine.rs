@@ -25,7 +25,7 @@ use crate::{exit::HARNESS_FAULT, output::print_note};
 /// The memory, in bytes, that the machine must provide to each process.
 pub(crate) const MEMORY_BYTES_MIN: u64 = 1 << 30;
 /// The free disk space, in bytes, that the machine must provide wherever runs create files.
-const FREE_DISK_BYTES_MIN: u64 = 64 << 20;
+pub const FREE_DISK_BYTES_MIN: u64 = 64 << 20;
 
 /// A kind of resource that the machine can run out of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -211,6 +211,11 @@ pub(crate) fn oom_kill_count() -> Option<u64> {
     counts.lines().find_map(|line| line.strip_prefix("oom_kill ")?.parse().ok())
 }
 
+/// Returns whether the kernel refuses allocations when the whole machine is short of memory.
+pub(crate) fn refuses_to_overcommit_memory() -> bool {
+    fs::read_to_string("/proc/sys/vm/overcommit_memory").is_ok_and(|mode| mode.trim() == "2")
+}
+
 /// Returns the peak memory use, in bytes, of the largest child process that has exited.
 pub(crate) fn peak_child_memory() -> u64 {
     // Linux reports `max_rss` in kilobytes, and macOS in bytes.
@@ -227,7 +232,7 @@ pub fn describe_resource_shortage(error: &io::Error) -> Option<String> {
 
 /// Like `describe_resource_shortage`, for the text of a run's failure. `before_test_started` means
 /// that none of the code under test had run yet.
-pub(crate) fn describe_shortage_in_output(text: &str, before_test_started: bool) -> Option<String> {
+pub fn describe_shortage_in_output(text: &str, before_test_started: bool) -> Option<String> {
     let lack = MachineResource::from_error_message(text)?;
     let is_line = |line: &&str| MachineResource::from_error_message(line).is_some();
     let line = text.lines().find(is_line).unwrap_or_default().trim();

@@ -48,6 +48,12 @@ impl ReceivedMessages {
         self.record.is_some()
     }
 
+    /// Returns whether the code under test may have started. A run sends its first heartbeat before
+    /// that, and the code cannot take a message back.
+    fn has_code_started(&self) -> bool {
+        self.heartbeats > 0 || self.has_result()
+    }
+
     /// Returns the number of heartbeats from the run's guard thread. They can be forged, because
     /// the code under test can write to any open file.
     pub(crate) fn heartbeat_count(&self) -> u32 {
@@ -136,6 +142,10 @@ pub(crate) fn final_run_record(
     printed: &str,
     wall: Duration,
 ) -> RunRecord {
+    if !inbox.has_code_started() {
+        let message = describe_failure_before_start(exit, printed, wall);
+        return inbox.into_failure_record(FailureKind::Machine, message, spec, wall);
+    }
     let mut record = verified_record(spec, inbox, exit, wall);
     if let Some(failure) = &mut record.failure {
         let before_test_started = failure.kind == FailureKind::Machine;
@@ -150,6 +160,16 @@ pub(crate) fn final_run_record(
         }
     }
     record
+}
+
+/// Describes a run that ended before the code under test started. Everything that it has `printed`
+/// comes from the sandbox, the loader or the test framework.
+fn describe_failure_before_start(exit: &ProcessExit, printed: &str, wall: Duration) -> String {
+    let (_, how) = failure_without_result(exit, wall);
+    machine::describe_shortage_in_output(&format!("{how}\n{printed}"), true).unwrap_or_else(|| {
+        let cause = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or(&how);
+        format!("the run ended before the code under test started: {cause}")
+    })
 }
 
 /// Checks a run's record against its exit status. Neither proves success alone, so a run passes
@@ -251,11 +271,11 @@ mod tests {
         ProcessExit::Ended(Ok(ExitStatus::from_raw(raw)))
     }
 
-    /// Judges a run that sent `messages` and ended with `exit`. Returns the kind of its failure, or
-    /// `None` if it passed.
+    /// Judges a run that started, sent `messages` and ended with `exit`. Returns the kind of its
+    /// failure, or `None` if it passed.
     fn failure_kind_of_run(messages: &[RunMessage], exit: &ProcessExit) -> Option<FailureKind> {
         let (spec, mut inbox) = (spec(), ReceivedMessages::default());
-        for message in messages {
+        for message in [RunMessage::Alive].iter().chain(messages) {
             inbox.receive(&message.to_line(), &spec);
         }
         final_run_record(&spec, inbox, exit, "", WALL_TIME).failure.map(|failure| failure.kind)
@@ -281,6 +301,26 @@ mod tests {
             Some(FailureKind::Hang)
         );
         assert_eq!(failure_kind_of_run(&[], &ProcessExit::Killed), Some(FailureKind::Hang));
+    }
+
+    /// The code under test can imitate the sandbox's message and exit status, but only after the
+    /// first heartbeat.
+    #[test]
+    fn only_a_run_that_ends_before_its_first_heartbeat_is_blamed_on_the_machine() {
+        let printed = "lab: the sandbox could not be set up: Permission denied (os error 13)";
+        for exit in [exit_with_raw_status(126 << 8), exit_with_raw_status(9), ProcessExit::Killed] {
+            let judge = |inbox| {
+                let record = final_run_record(&spec(), inbox, &exit, printed, WALL_TIME);
+                record.failure.expect("there is no result")
+            };
+            let early = judge(ReceivedMessages::default());
+            assert_eq!(early.kind, FailureKind::Machine);
+            assert!(early.message.ends_with(printed), "{}", early.message);
+            let mut started = ReceivedMessages::default();
+            started.receive(&RunMessage::Alive.to_line(), &spec());
+            let late = judge(started);
+            assert!(!late.kind.is_framework_or_machine_fault(), "{late:?}");
+        }
     }
 
     #[test]
@@ -332,6 +372,7 @@ mod tests {
         let (spec, mut inbox) = (spec(), ReceivedMessages::default());
         let begin = RunMessage::Begin("Test: x".into()).to_line();
         let (first, second) = begin.split_at(5);
+        assert!(inbox.receive(&RunMessage::Alive.to_line(), &spec).is_empty());
         assert!(inbox.receive(b"rubbish\n", &spec).is_empty());
         assert!(inbox.receive(first, &spec).is_empty());
         assert_eq!(inbox.receive(second, &spec).len(), 1);

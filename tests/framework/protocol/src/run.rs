@@ -167,6 +167,7 @@ pub enum RunMessage {
     /// A section passed.
     Passed(Section),
     /// A heartbeat from the run's guard (its watchdog thread), which has found no problem so far.
+    /// The first one is sent just before the code under test starts.
     Alive,
     /// The run ended. This is the last message.
     Done(Box<RunRecord>),

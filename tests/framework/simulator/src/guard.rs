@@ -22,7 +22,7 @@ use crate::{
     progress::{CpuUsage, ProgressSample, Stall, StallDetector},
     record::report_run_once,
     recorder::{self, Recorder},
-    system::{asleep, clock, cpu, stuck},
+    system::{asleep, clock, cpu, pipes::OutputPipes, stuck},
     waits::{self, StallReport},
 };
 
@@ -52,18 +52,18 @@ const NO_BACKTRACE_NOTE: &str = "only on Linux can this report show the line tha
 /// If the run has no limit, no guard is started, because the run may be paused in a debugger.
 ///
 /// # Errors
-/// Fails if the thread cannot be started.
+/// Fails if the thread cannot be started, or if no file descriptors are left.
 pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()> {
     let Ok(limit) = Duration::try_from_secs_f64(sim.shared.spec.wall_limit_seconds) else {
         return Ok(());
     };
     let sim = sim.clone();
-    let runtime = Handle::current();
+    let (runtime, pipes) = (Handle::current(), OutputPipes::new()?);
     let guard = move || {
         // The run's clock is only visible from inside its runtime.
         let _inside = runtime.enter();
         let found = match sim.clock() {
-            Clock::Virtual => wait_for_stall(&sim, &runtime, limit),
+            Clock::Virtual => wait_for_stall(&sim, &runtime, &pipes, limit),
             Clock::Real => Some(wait_for_wall_time_limit(&sim, limit)),
         };
         if let Some((kind, message)) = found {
@@ -81,7 +81,12 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
 
 /// Samples the run until it finds a problem, and returns the problem. Returns `None` if the run has
 /// already failed but is unable to report it.
-fn wait_for_stall(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(FailureKind, String)> {
+fn wait_for_stall(
+    sim: &Sim,
+    runtime: &Handle,
+    pipes: &OutputPipes,
+    limit: Duration,
+) -> Option<(FailureKind, String)> {
     let mut progress = StallDetector::new(limit);
     let mut look = ProgressSample::default();
     let (mut used, mut failed) = (CpuUsage::new(cpu::other_threads_cpu_time()), 0);
@@ -89,7 +94,10 @@ fn wait_for_stall(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Failu
         std::thread::sleep(SAMPLE_INTERVAL);
         let is_excused = sim.is_doing_framework_work();
         let spent = used.update(cpu::other_threads_cpu_time(), is_excused);
-        let has_slept = !is_excused && asleep::all_other_threads_sleep(spent, SAMPLE_INTERVAL);
+        // A run that prints has to wait while its parent is stopped, for example by Ctrl-Z.
+        let has_slept = !is_excused
+            && !pipes.is_any_full()
+            && asleep::all_other_threads_sleep(spent, SAMPLE_INTERVAL);
         look = ProgressSample {
             cpu: used.excluding_framework(),
             asleep: look.asleep + if has_slept { SAMPLE_INTERVAL } else { Duration::ZERO },

@@ -8,7 +8,7 @@ use std::{
 
 use futures::FutureExt;
 use labrpc::tasks;
-use protocol::{Clock, FailureKind, FaultSelection, RunSpec, TraceMode};
+use protocol::{Clock, FailureKind, FaultSelection, RunMessage, RunSpec, TraceMode};
 
 use crate::{
     case::Case,
@@ -151,6 +151,8 @@ async fn run_test_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &Clock
         );
     }
     install_panic_hook(&sim);
+    // The first heartbeat tells the parent that the code under test is about to start.
+    sim.run_output().send(&RunMessage::Alive);
     let usual_limit =
         if matches!(case.about.part, "1" | "mr") { LAB_1_TIME_LIMIT } else { TIME_LIMIT };
     let limit = sim.shared.spec.seconds_max.map_or(usual_limit, Duration::from_secs_f64);

@@ -90,7 +90,6 @@ fn format_for_terminal(message: &RunMessage) -> String {
     match message {
         RunMessage::Begin(title) => format!("{title} ...\n"),
         RunMessage::Passed(section) => format!("{}\n", section.line),
-        // Heartbeats come from the watchdog thread, which a run in a debugger does not have.
         RunMessage::Alive => String::new(),
         RunMessage::Done(record) => match &record.failure {
             None => {

@@ -90,7 +90,8 @@ impl ChildProcess {
             Some(WaitStatus::Exited(_, code)) => {
                 format!("the process exited with status {code}")
             }
-            _ => "the process sent a malformed message".to_owned(),
+            // Our own SIGKILL cannot be told from that of another process.
+            _ => "the process sent a malformed message, or was killed by SIGKILL".to_owned(),
         }
     }
 

@@ -129,7 +129,7 @@ pub(crate) async fn rerun_failure_with_tracing(
     // Only the report of a panic needs the senders' backtraces, which cost more than the requests.
     let mode =
         if failure.kind == FailureKind::Panic { TraceMode::File } else { TraceMode::Diagnosis };
-    let FinishedRun { record, output } = session.run(job, mode(file.clone()), None).await;
+    let FinishedRun { record, output, .. } = session.run(job, mode(file.clone()), None).await;
     let again = record.failure;
     // If the traced run could not write its whole trace, it printed a note. Copy that note, because
     // only the first run's output is shown.

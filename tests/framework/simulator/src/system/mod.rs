@@ -9,6 +9,7 @@
 //! | `affinity` | keeps the threads that search for a mutex on one CPU | its unit test |
 //! | `cpu` | reads CPU-time clocks | its unit test |
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
+//! | `pipes` | detects that the parent process is not reading the run's output | its unit test; `make check-grade`, `faults::a_pause_of_the_grader_costs_no_points` |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab -- limits hangs` |
 //! | `fork`, `board` | fork a run, and share counters between the forks | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::child_processes_cannot_inspect_their_run` |
@@ -21,5 +22,6 @@ pub(crate) mod cpu;
 pub mod entropy;
 pub(crate) mod fork;
 pub(crate) mod futex;
+pub(crate) mod pipes;
 pub(crate) mod sealed;
 pub(crate) mod stuck;
