@@ -9,7 +9,7 @@ use clients::SectionStartCounters;
 use cluster::{Cluster, ServerControls, views};
 use protocol::Section;
 use rand::rngs::SmallRng;
-use shardctrler::{ConfigNum, ShardCtrlerServer};
+use shardctrler::{Config as ShardConfig, ConfigNum, ShardCtrlerServer};
 use simulator::{Lock, Sim};
 
 use super::interface::Server;
@@ -196,6 +196,14 @@ impl Config {
     pub fn finish_test(&self) {
         self.end_section();
         self.cleanup();
+    }
+
+    /// Fails if the `newest` configuration is still the first, although the test has asked for
+    /// changes. A clerk that does nothing would otherwise pass a test that compares configurations.
+    pub(crate) fn check_has_changed(&self, newest: &ShardConfig) {
+        let seen =
+            format!("after the test's changes, the newest configuration is still {newest:?}");
+        self.sim().check(newest.num > 0, seen);
     }
 
     /// Ends the test by killing the servers and shutting down the network.

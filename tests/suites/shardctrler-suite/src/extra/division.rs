@@ -45,6 +45,7 @@ async fn minimal_transfers_4a(sim: Sim) {
     check_nothing_moved(&sim, &before, &ck.query_newest_config().await, "Join() of five");
     ck.leave(&[11, 12, 13, 14, 15]).await;
     check_nothing_moved(&sim, &before, &ck.query_newest_config().await, "Leave() of five");
+    cfg.check_has_changed(&before);
     cfg.finish_test();
 }
 
@@ -138,6 +139,7 @@ async fn fewest_moves_4a(sim: Sim) {
         before = after;
     }
     cfg.check_config_history(before.num).await;
+    cfg.check_has_changed(&before);
     cfg.finish_test();
 }
 

@@ -30,5 +30,6 @@ async fn same_configs_4a(sim: Sim) {
         cfg.connect_all();
         cfg.check_config_history(newest.num).await;
     }
+    cfg.check_has_changed(&newest);
     cfg.finish_test();
 }

@@ -6,7 +6,7 @@ use clients::{Story, wait_until};
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::stage::{ALL, KEY, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others};
+use super::stage::{ALL, FILLER_KEY, KEY, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others};
 use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -153,8 +153,10 @@ async fn cut_off_leader_3a(sim: Sim) {
     let old = stage.cut_off_leader().await;
     stage.put(&others(old), "new").await;
     let subject = "The first clerk could still reach all servers, but its next Put";
-    let _judging = sim.judge_rule();
+    let judging = sim.judge_rule();
     stage.story.complete(subject, client.put(KEY, "last")).await;
+    drop(judging);
+    stage.check_has_value(&others(old), KEY).await;
     stage.cfg.finish();
 }
 
@@ -303,8 +305,10 @@ async fn quick_operations_3a(sim: Sim) {
 async fn short_log_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
     stage.fill_log(&ALL).await;
-    let _judging = sim.judge_rule();
+    let judging = sim.judge_rule();
     stage.check_logs_are_short();
+    drop(judging);
+    stage.check_has_value(&ALL, FILLER_KEY).await;
     stage.cfg.finish();
 }
 

@@ -17,6 +17,9 @@ pub(super) const WATCH_TIME: Duration = Duration::from_secs(1);
 /// The IDs of the servers.
 pub(super) const ALL: [usize; 3] = [0, 1, 2];
 
+/// The key that [`Stage::fill_log`] writes.
+pub(super) const FILLER_KEY: &str = "filler";
+
 /// Three servers, and the story of what a check has done to them.
 pub(super) struct Stage {
     pub(super) cfg: Config,
@@ -122,6 +125,13 @@ impl Stage {
         self.story.complete("A Get", self.cfg.make_client(servers).get(KEY)).await
     }
 
+    /// Fails if `key` has no value. A clerk that does nothing would otherwise pass a test that only
+    /// waits for its Puts.
+    pub(super) async fn check_has_value(&self, servers: &[usize], key: &str) {
+        let got = self.story.complete("A Get", self.cfg.make_client(servers).get(key)).await;
+        self.story.check(!got.is_empty(), format!("Get({key}) found no value after those Puts."));
+    }
+
     /// Fails unless [`KEY`] has the value `wanted`. Only the value `stale` breaks the test's rule.
     pub(super) async fn judge_value(&self, servers: &[usize], wanted: &str, stale: &str) {
         let got = self.get(servers).await;
@@ -183,7 +193,7 @@ impl Stage {
         let mut client = self.cfg.make_client(servers);
         let value = "x".repeat(RAFT_STATE_BYTES_MAX / 2);
         for _ in 0..20 {
-            self.story.complete("A Put that fills the log", client.put("filler", &value)).await;
+            self.story.complete("A Put that fills the log", client.put(FILLER_KEY, &value)).await;
             // A follower that keeps up needs no snapshot from the leader, and must take its own.
             sleep(Duration::from_millis(20)).await;
         }

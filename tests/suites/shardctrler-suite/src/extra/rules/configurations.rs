@@ -250,6 +250,7 @@ async fn same_assignment_4a(sim: Sim) {
             format!("{call} returned the owners {:?} instead of {:?}.", got.shards, config.shards);
         stage.story.check_rule(got.shards == config.shards, outcome);
     }
+    stage.cfg.check_has_changed(&stage.newest);
     stage.cfg.finish_test();
 }
 

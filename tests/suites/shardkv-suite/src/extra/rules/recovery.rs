@@ -54,6 +54,8 @@ async fn short_log_4b(sim: Sim) {
         );
         story.check_rule(size <= 8 * RAFT_STATE_BYTES_MAX, outcome);
     }
+    // The logs are short too if the clerk does nothing.
+    stage.expect(key, &value).await;
     cfg.end();
 }
 
