@@ -7,14 +7,19 @@
 
 use std::{
     collections::HashSet,
+    ffi::OsString,
     fs, io,
-    os::unix::fs::PermissionsExt,
+    os::unix::{fs::PermissionsExt, process::ExitStatusExt},
     path::{Path, PathBuf},
-    process::{Output, Stdio},
+    process::{ExitStatus, Output, Stdio},
     time::Duration,
 };
 
-use runner::{bar::Bar, build, family};
+use runner::{
+    bar::Bar,
+    build, family,
+    machine::{MachineResource, describe_shortage_in_output},
+};
 use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, BufReader},
@@ -44,11 +49,13 @@ const FILE_SIZE_LIMIT_MB: u64 = 512;
 /// The maximum number of processes in a build.
 const PROCESSES_MAX: u64 = 4096;
 /// Messages from the system, Cargo or the compiler that show that the machine lacks something.
-const MISSING_RESOURCE_MESSAGES: [(&str, BuildResource); 4] = [
+const MISSING_RESOURCE_MESSAGES: [(&str, BuildResource); 5] = [
     ("No space left on device", BuildResource::Room),
     ("Disk quota exceeded", BuildResource::Room),
     // Every Cargo error about a missing crate mentions this flag.
     ("--offline", BuildResource::Crates),
+    // Cargo has the archive of a crate, but cannot unpack it in the sandbox.
+    ("error: failed to download", BuildResource::Crates),
     ("error: linker `", BuildResource::Linker),
 ];
 /// The error messages when the build is denied access to its own files.
@@ -88,11 +95,15 @@ const BROKEN_LINKER_MESSAGES: [&str; 3] = ["cannot find", "unable to find", "can
 pub(super) enum BuildError {
     /// The submission does not compile. Contains the compiler's errors.
     Broken(String),
+    /// The build failed in a way that either the submission or the machine may have caused.
+    Doubtful { errors: String, cause: &'static str },
     /// The build exceeded its time limit, for whatever reason.
     TimedOut(Duration),
     /// The machine lacks something that every build needs, which is not the submission's fault.
     /// Contains the missing resource and the line of the build's output that reports it.
     Lacking(BuildResource, String),
+    /// The machine has another problem. Contains its description and a fix.
+    Machine(String),
 }
 
 /// A resource that the machine must provide for a build.
@@ -156,6 +167,8 @@ pub(super) struct Builder<'a> {
     pub(super) capabilities: &'a Capabilities,
     pub(super) profile: Profile,
     pub(super) settings: &'a CargoSettings,
+    /// Whether the policy has added crates to the manifests, which may have to be downloaded.
+    pub(super) has_further_crates: bool,
     /// The crates whose compilation the submission can break.
     pub(super) affected_crates: HashSet<String>,
     /// The folder for the compiler's temporary files.
@@ -175,7 +188,7 @@ impl Builder<'_> {
         programs: &Path,
     ) -> io::Result<Result<(), BuildError>> {
         let deadline = tokio::time::Instant::now() + self.wall;
-        let Ok(built) = tokio::time::timeout_at(deadline, self.run_cargo(wanted)).await else {
+        let Ok(built) = tokio::time::timeout_at(deadline, self.compile(wanted)).await else {
             return Ok(Err(BuildError::TimedOut(self.wall)));
         };
         match built? {
@@ -184,28 +197,17 @@ impl Builder<'_> {
         }
     }
 
-    /// Adds the policy's crates to the lock file, and downloads them unless the machine has them.
-    /// Returns a description of the problem if that fails. This needs no sandbox, because Cargo
-    /// reads only our manifests.
-    pub(super) async fn fetch_further_crates(&self) -> io::Result<Option<String>> {
-        let (toolchain, mut errors) = (self.find_toolchain_folder()?, String::new());
-        for arguments in [&["update", "--workspace", "--offline"][..], &["fetch"]] {
-            let mut cargo = Command::new(cargo_path_in_toolchain(&toolchain));
-            cargo.args(arguments).args(&self.settings.arguments).arg("--color=never");
-            cargo.arg("--manifest-path").arg(self.workspace.join("Cargo.toml"));
-            cargo.current_dir(NEUTRAL_WORKING_DIRECTORY);
-            cargo.env("RUSTC", toolchain.join("bin/rustc")).stdin(Stdio::null());
-            let output = cargo.kill_on_drop(true).output().await?;
-            if output.status.success() {
-                return Ok(None);
-            }
-            errors = String::from_utf8_lossy(&output.stderr).into_owned();
+    /// Runs Cargo, and runs it again if it lacked crates that could then be fetched.
+    async fn compile(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
+        let built = self.run_cargo(programs).await?;
+        if !matches!(built, Err(BuildError::Lacking(BuildResource::Crates, _))) {
+            return Ok(built);
         }
-        Ok(Some(format!(
-            "the policy's crates are not available: {}\n\
-             fix: check the names and versions under [crates], and grade once with a network",
-            first_error(&errors)
-        )))
+        match self.fetch_crates().await? {
+            None => self.run_cargo(programs).await,
+            Some(problem) if self.has_further_crates => Ok(Err(BuildError::Machine(problem))),
+            Some(_) => Ok(built),
+        }
     }
 
     /// Runs Cargo and returns the paths of the executables, or the build error.
@@ -228,18 +230,18 @@ impl Builder<'_> {
             tokio::join!(read_cargo_messages(stdout), read_stderr(stderr), child.wait());
         drop(group);
         let messages = messages?;
-        Ok(if status?.success() {
-            Ok(built_executable_paths(&messages))
-        } else {
-            let stderr = errors_text?;
-            let ours = failure_of_our_code(&messages, &stderr, &self.affected_crates);
-            Err(match (classify_build_failure(&messages, &stderr), ours) {
-                (BuildError::Broken(_), Some(line)) => {
-                    BuildError::Lacking(BuildResource::Toolchain, line)
-                }
-                (error, _) => error,
-            })
-        })
+        let status = status?;
+        if status.success() {
+            return Ok(Ok(built_executable_paths(&messages)));
+        }
+        let error = judge_failed_build(status, &messages, &errors_text?, &self.affected_crates);
+        let may_lack_tool = !matches!(
+            error,
+            BuildError::Broken(_)
+                | BuildError::Lacking(BuildResource::Crates | BuildResource::Room, _)
+        );
+        let hidden = if may_lack_tool { self.describe_hidden_tool().await? } else { None };
+        Ok(Err(hidden.map_or(error, BuildError::Machine)))
     }
 
     /// Returns whether this builds the tests without the submission's code.
@@ -259,6 +261,13 @@ impl Builder<'_> {
     /// Returns a sandboxed Cargo command.
     fn command(&self) -> io::Result<Command> {
         let toolchain = self.find_toolchain_folder()?;
+        let mut sandbox = self.sandbox(&toolchain);
+        sandbox.disable_landlock_if_broken()?;
+        sandbox.command(&cargo_path_in_toolchain(&toolchain), &self.environment(&toolchain))
+    }
+
+    /// Returns the environment variables of a build.
+    pub(super) fn environment(&self, toolchain: &Path) -> Vec<(OsString, OsString)> {
         let mut environment = inherited_env_vars(&INHERITED_ENV_VARS);
         environment.extend([
             path_env_var(Some(toolchain.join("bin"))),
@@ -274,12 +283,11 @@ impl Builder<'_> {
         if self.profile == Profile::Dev {
             environment.extend(inherited_env_vars(&INHERITED_DEV_PROFILE_ENV_VARS));
         }
-        let mut sandbox = self.sandbox(&toolchain);
-        sandbox.disable_landlock_if_broken()?;
-        sandbox.command(&cargo_path_in_toolchain(&toolchain), &environment)
+        environment
     }
 
-    fn sandbox(&self, toolchain: &Path) -> Sandbox {
+    /// Returns a sandbox that allows only the programs that a build starts.
+    pub(super) fn sandbox_for_tools(&self, toolchain: &Path) -> Sandbox {
         // Keep the user's links to the system's tools, such as a `cc` that leads into `/opt`.
         let tools = PROGRAM_FOLDERS
             .iter()
@@ -287,9 +295,15 @@ impl Builder<'_> {
             .filter(|tool| tool.is_symlink() && world_readable_folder(tool).is_some());
         Sandbox::new(self.capabilities, &self.folder)
             .with_working_directory(NEUTRAL_WORKING_DIRECTORY.as_ref())
-            .allow_reading([toolchain, self.workspace])
-            .allow_reading(&self.settings.readable)
+            .allow_reading([toolchain])
             .allow_reading(tools)
+    }
+
+    fn sandbox(&self, toolchain: &Path) -> Sandbox {
+        self.sandbox_for_tools(toolchain)
+            .allow_reading([self.workspace])
+            .allow_reading(&self.settings.readable)
+            .allow_writing(&self.settings.locks)
             .allow_writing([&self.scratch.target, self.executables_folder()])
             // Cargo writes the lock file of the tests' workspace.
             .allow_writing(self.builds_tests_without_submission().then_some(self.workspace))
@@ -321,7 +335,7 @@ impl Builder<'_> {
 
     /// Returns the folder of the workspace's toolchain. A proxy such as rustup is resolved here,
     /// outside the build's sandbox.
-    fn find_toolchain_folder(&self) -> io::Result<PathBuf> {
+    pub(super) fn find_toolchain_folder(&self) -> io::Result<PathBuf> {
         // Cluster jobs and nightly jobs often run with a PATH that lacks `rustc`.
         let usual = user_cargo_home().join("bin/rustc");
         let output = self
@@ -360,7 +374,7 @@ impl Builder<'_> {
 }
 
 /// Returns the path of the toolchain's own `cargo`, or plain `cargo` if the toolchain has none.
-fn cargo_path_in_toolchain(toolchain: &Path) -> PathBuf {
+pub(super) fn cargo_path_in_toolchain(toolchain: &Path) -> PathBuf {
     let own = toolchain.join("bin/cargo");
     if own.exists() { own } else { "cargo".into() }
 }
@@ -400,13 +414,41 @@ fn built_executable_paths(messages: &[Value]) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Decides whether the submission or the machine made the build fail. Cargo's `stderr` is shown as
-/// a compile error only if the compiler reported none.
+/// Decides whether the submission or the machine made the build fail. Only an error that points to
+/// a source line is certainly the submission's.
+fn judge_failed_build(
+    status: ExitStatus,
+    messages: &[Value],
+    stderr: &str,
+    affected: &HashSet<String>,
+) -> BuildError {
+    if status.signal().is_some() {
+        let fix = "fix: run the same command again";
+        return BuildError::Machine(format!("cargo was killed during the build ({status})\n{fix}"));
+    }
+    let errors = match classify_build_failure(messages, stderr) {
+        BuildError::Broken(errors) => errors,
+        other => return other,
+    };
+    let (all, general) = (compiler_errors(messages.iter()), errors_without_source_line(messages));
+    if let Some(shortage) = describe_shortage_in_output(&format!("{general}{stderr}"), false) {
+        BuildError::Machine(shortage)
+    } else if let Some(line) = failure_of_our_code(messages, stderr, affected) {
+        BuildError::Lacking(BuildResource::Toolchain, line)
+    } else if all == general {
+        BuildError::Doubtful { errors, cause: "no error points to a line of the code" }
+    } else if MachineResource::from_error_message(&all).is_some() {
+        BuildError::Doubtful { errors, cause: "the compiler reported a lack of resources" }
+    } else {
+        BuildError::Broken(errors)
+    }
+}
+
+/// Recognizes a missing resource in the output of a failed build. Cargo's `stderr` is shown as a
+/// compile error only if the compiler reported none.
 fn classify_build_failure(messages: &[Value], stderr: &str) -> BuildError {
-    // Ignore messages that point to a source line, because they can quote any text from the code.
-    let about_nothing =
-        |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
-    let own = compiler_errors(messages.iter().filter(about_nothing)) + stderr;
+    let general = errors_without_source_line(messages);
+    let own = format!("{general}{stderr}");
     if let Some((_, need)) = MISSING_RESOURCE_MESSAGES.iter().find(|(words, _)| own.contains(words))
     {
         return BuildError::Lacking(
@@ -419,9 +461,7 @@ fn classify_build_failure(messages: &[Value], stderr: &str) -> BuildError {
     // code. Such an error proves that the compiler could read the code.
     let denial =
         own.lines().find(|line| ACCESS_DENIED_MESSAGES.iter().any(|words| line.contains(words)));
-    if let Some(line) =
-        denial.filter(|_| errors == compiler_errors(messages.iter().filter(about_nothing)))
-    {
+    if let Some(line) = denial.filter(|_| errors == general) {
         return BuildError::Lacking(BuildResource::Access, line.trim().to_owned());
     }
     if !errors.is_empty() {
@@ -445,9 +485,7 @@ fn failure_of_our_code(
         Some((line, line.strip_prefix("error: could not compile `")?.split('`').next()?))
     });
     let is_of_tool = |line: &&str| TOOL_FAILURE_MESSAGES.iter().any(|text| line.starts_with(text));
-    let has_no_span =
-        |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
-    let general = compiler_errors(messages.iter().filter(has_no_span));
+    let general = errors_without_source_line(messages);
     let is_of_linker = |line: &&str| {
         general.starts_with("error: linking with")
             && BROKEN_LINKER_MESSAGES.iter().any(|text| line.contains(text))
@@ -463,6 +501,14 @@ fn compiler_errors<'a>(messages: impl Iterator<Item = &'a Value>) -> String {
     let serious =
         messages.map(|message| &message["message"]).filter(|message| message["level"] == "error");
     serious.filter_map(|message| message["rendered"].as_str()).collect()
+}
+
+/// Returns the compiler's errors that point to no source line. The others can quote any text from
+/// the code.
+fn errors_without_source_line(messages: &[Value]) -> String {
+    let has_no_span =
+        |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
+    compiler_errors(messages.iter().filter(has_no_span))
 }
 
 /// Returns the first line of the first error in the compiler's output.
@@ -578,6 +624,21 @@ mod tests {
             let found = failure_of_our_code(&messages, stderr, &affected);
             assert_eq!(found.is_some(), is_ours, "{stderr}");
         }
+    }
+
+    #[test]
+    fn a_build_that_was_killed_is_not_a_plain_compile_error() {
+        let affected = HashSet::from(["raft".to_owned()]);
+        let judge = |raw_status, messages: &[Value], stderr| {
+            judge_failed_build(ExitStatus::from_raw(raw_status), messages, stderr, &affected)
+        };
+        assert!(matches!(judge(9, &[], ""), BuildError::Machine(_)));
+        let killed = "error: could not compile `raft`\nCaused by: `rustc` (signal: 9, SIGKILL)";
+        assert!(matches!(judge(101 << 8, &[], killed), BuildError::Doubtful { .. }));
+        let error = |text| serde_json::json!({ "message": { "level": "error", "rendered": text, "spans": [{}] } });
+        let unread = error("error: couldn't read `log.rs`: Too many open files (os error 24)");
+        assert!(matches!(judge(101 << 8, &[unread], ""), BuildError::Doubtful { .. }));
+        assert!(matches!(judge(101 << 8, &[error("error[E0308]")], ""), BuildError::Broken(_)));
     }
 
     #[test]

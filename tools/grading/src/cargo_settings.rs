@@ -1,9 +1,9 @@
 //! Takes the source of crates from the user's Cargo configuration, and nothing else.
 //!
 //! A linker, a compiler wrapper or a profile in that configuration would make the points depend on
-//! the machine, and the sandbox may not even be allowed to run them. Cargo reads the configuration
-//! in its working directory, in the folders above it, and in its home. Builds therefore start in
-//! the root folder, and get a home without a configuration if the user's would change the build.
+//! the machine, and a submission could print a password from it with `include_str!`. Cargo reads
+//! the configuration in its working directory, in the folders above it, and in its home. Builds
+//! therefore start in the root folder, and get a home in which they find no configuration.
 
 use std::{
     collections::HashSet,
@@ -16,7 +16,10 @@ use std::{
 
 use toml::Table;
 
-use crate::files::ignore_not_found;
+use crate::{
+    files::ignore_not_found,
+    sandbox::{ISOLATION_NOTE_PREFIX, world_readable_folder},
+};
 
 /// The working directory of a build, which has no configuration above it.
 pub(crate) const NEUTRAL_WORKING_DIRECTORY: &str = "/";
@@ -24,19 +27,9 @@ pub(crate) const NEUTRAL_WORKING_DIRECTORY: &str = "/";
 const CONFIGURATION_FILES: [&str; 2] = ["config", "config.toml"];
 /// The folders of Cargo's home that hold downloaded crates.
 const DOWNLOAD_FOLDERS: [&str; 2] = ["registry", "git"];
-/// The tables of a configuration that cannot change the result of an offline build.
-const HARMLESS_TABLES: [&str; 10] = [
-    "alias",
-    "cargo-new",
-    "doc",
-    "http",
-    "install",
-    "net",
-    "registries",
-    "registry",
-    "source",
-    "term",
-];
+/// The empty files that Cargo locks while it uses the downloads. If it cannot open them for writing,
+/// it goes on without a lock, and may read an index that another Cargo is rewriting.
+const LOCK_FILES: [&str; 2] = [".package-cache", ".package-cache-mutate"];
 /// The keys of a source whose values are folders.
 const FOLDER_KEYS: [&str; 2] = ["directory", "local-registry"];
 
@@ -48,19 +41,32 @@ pub(crate) struct CargoSettings {
     pub(crate) arguments: Vec<String>,
     /// The files and folders that Cargo must read to find the crates.
     pub(crate) readable: Vec<PathBuf>,
+    /// The files that Cargo must open for writing to lock them.
+    pub(crate) locks: [PathBuf; 2],
 }
 
 impl CargoSettings {
-    /// Reads the settings that Cargo would use in `workspace`. If the user's home has other
-    /// settings too, a home with only its downloads is prepared in the folder `spare_home`.
-    pub(crate) fn read(workspace: &Path, spare_home: &Path) -> io::Result<Self> {
-        Self::read_with_home(&user_cargo_home(), workspace, spare_home)
+    /// Reads the settings that Cargo would use in `workspace`. If the user's home has a
+    /// configuration that no private root hides, a home with only the downloads and the locks is
+    /// prepared in the folder `spare_home`.
+    pub(crate) fn read(
+        workspace: &Path,
+        spare_home: &Path,
+        has_private_root: bool,
+    ) -> io::Result<Self> {
+        Self::read_with_home(&user_cargo_home(), workspace, spare_home, has_private_root)
     }
 
-    fn read_with_home(home: &Path, workspace: &Path, spare_home: &Path) -> io::Result<Self> {
-        // Allow only these parts of the home, because it also holds registry credentials.
+    fn read_with_home(
+        home: &Path,
+        workspace: &Path,
+        spare_home: &Path,
+        has_private_root: bool,
+    ) -> io::Result<Self> {
+        // Allow only these parts of the home, because it also holds passwords and tokens.
         let readable = DOWNLOAD_FOLDERS.map(|name| home.join(name)).to_vec();
-        let mut settings = Self { home: home.to_owned(), arguments: Vec::new(), readable };
+        let locks = LOCK_FILES.map(|name| home.join(name));
+        let mut settings = Self { home: home.to_owned(), arguments: Vec::new(), readable, locks };
         let own = read_configurations(home);
         own.iter().for_each(|(file, table)| settings.add_sources(file, table));
         // A later option overrides an earlier one, so the workspace's own folder comes last.
@@ -71,15 +77,18 @@ impl CargoSettings {
             }
         }
         // Prefer the user's home, because Cargo compiles a crate again if its path has changed.
-        if own.iter().all(|(_, table)| is_harmless(table)) {
-            settings.readable.extend(CONFIGURATION_FILES.map(|name| home.join(name)));
+        let is_hidden = has_private_root && world_readable_folder(home).is_none();
+        if is_hidden || !CONFIGURATION_FILES.iter().any(|name| home.join(name).exists()) {
             return Ok(settings);
         }
         fs::create_dir_all(spare_home)?;
-        for name in DOWNLOAD_FOLDERS {
-            ignore_not_found(fs::remove_dir_all(spare_home.join(name)))?;
-            if home.join(name).is_dir() {
-                symlink(home.join(name), spare_home.join(name))?;
+        for name in DOWNLOAD_FOLDERS.into_iter().chain(LOCK_FILES) {
+            let link = spare_home.join(name);
+            // An unconfined Cargo may have created a folder or a file in place of a missing link.
+            let remove = if link.is_dir() { fs::remove_dir_all } else { fs::remove_file };
+            ignore_not_found(remove(&link))?;
+            if home.join(name).exists() {
+                symlink(home.join(name), &link)?;
             }
         }
         spare_home.clone_into(&mut settings.home);
@@ -109,6 +118,19 @@ impl CargoSettings {
             }
         }
     }
+}
+
+/// Returns a note for staff if Cargo's home has secrets in a folder that no sandbox hides.
+pub(crate) fn exposed_configuration_note(home: &Path) -> Option<String> {
+    let names = CONFIGURATION_FILES.into_iter().chain(["credentials", "credentials.toml"]);
+    names.map(|name| home.join(name)).filter(|file| file.is_file()).find_map(|file| {
+        Some(format!(
+            "{ISOLATION_NOTE_PREFIX}a submission can read {}, because every build can read {}. \
+             Keep passwords out of that file, or move CARGO_HOME",
+            file.display(),
+            world_readable_folder(&file)?
+        ))
+    })
 }
 
 /// Returns the environment variables that say where a registry is.
@@ -149,16 +171,6 @@ fn read_table(file: &Path) -> Option<Table> {
     plain_text::decode(&fs::read(file).ok()?).ok()?.parse().ok()
 }
 
-/// Returns whether a configuration leaves a build as it is. Builds choose their own output folders.
-fn is_harmless(configuration: &Table) -> bool {
-    let is_output_folder = |key: &String| ["target-dir", "build-dir"].contains(&&**key);
-    configuration.iter().all(|(name, value)| {
-        HARMLESS_TABLES.contains(&&**name)
-            || name == "build"
-                && value.as_table().is_some_and(|build| build.keys().all(is_output_folder))
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -179,7 +191,8 @@ mod tests {
         ] {
             fs::write(home.join(file), text).expect("written");
         }
-        let mut found = CargoSettings::read_with_home(&home, &root, &spare).expect("readable");
+        let mut found =
+            CargoSettings::read_with_home(&home, &root, &spare, false).expect("readable");
         let expected = [
             "--config=source.a.registry=\"a\"".to_owned(),
             format!("--config=source.c.directory=\"{}/vendor\"", home.display()),
@@ -202,18 +215,22 @@ mod tests {
         let vendored = "build.rustc-wrapper = 'x'\r\n[source.'my copy']\r\ndirectory = 'vendor'";
         fs::write(workspace.join(".cargo/config"), vendored).expect("written");
         let mirror = "source.crates-io.replace-with = 'near'\nregistries.near.token = 'secret'\n";
-        for (setting, expected_home) in [
-            ("", &home),
-            ("build.target-dir = '/shared'", &home),
-            ("build.rustc-wrapper = 'sccache'", &spare),
-            ("target.'cfg(unix)'.linker = 'clang'", &spare),
-            ("profile.dev.panic = 'abort'", &spare),
-            ("env.RUSTC_BOOTSTRAP = '1'", &spare),
+        fs::write(home.join(".package-cache"), "").expect("written");
+        for (setting, has_private_root, expected_home) in [
+            ("http.proxy = 'http://teacher:secret@proxy.invalid'", true, &home),
+            ("http.proxy = 'http://teacher:secret@proxy.invalid'", false, &spare),
+            ("build.rustc-wrapper = 'sccache'", true, &home),
+            ("build.rustc-wrapper = 'sccache'", false, &spare),
         ] {
-            fs::write(home.join("config.toml"), format!("{mirror}{setting}")).expect("written");
-            let found = CargoSettings::read_with_home(&home, &workspace, &spare).expect(setting);
+            let file = home.join("config.toml");
+            fs::write(&file, format!("{mirror}{setting}")).expect("written");
+            let found = CargoSettings::read_with_home(&home, &workspace, &spare, has_private_root)
+                .expect(setting);
             assert_eq!(&found.home, expected_home, "{setting}");
-            assert!(found.home.join("registry").is_dir(), "{setting}");
+            assert!(!found.readable.iter().any(|path| file.starts_with(path)), "{setting}");
+            for name in ["registry", ".package-cache"] {
+                assert_eq!(found.home.join(name).canonicalize().ok(), Some(home.join(name)));
+            }
             let vendor = workspace.join("vendor");
             let expected = [
                 "--config=source.crates-io.replace-with=\"near\"".to_owned(),

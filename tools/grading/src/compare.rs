@@ -161,6 +161,7 @@ fn status_label(status: Status) -> &'static str {
     match status {
         Status::Passed => "passed",
         Status::Failed => "FAILED",
+        Status::Skipped => "skipped",
         Status::NotRun => "not run",
         Status::Ungraded => "ungraded",
     }

@@ -12,8 +12,8 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     grader::Grader,
     isolation::RunMode,
-    policy::{PlannedTest, ScoringRule, Seed},
-    result::is_inconclusive,
+    policy::PlannedTest,
+    result::{TestGrade, is_inconclusive},
     score_sheet::ScoreSheet,
     text::first_line,
 };
@@ -52,20 +52,21 @@ impl Grader {
     }
 }
 
-/// Returns the quick extra tests of each part whose graded tests have all passed.
+/// Returns the quick extra tests of each part that has all its points.
 fn plan_extra_tests(sheet: &ScoreSheet) -> Vec<PlannedTest> {
     let tests = &sheet.grade.tests;
     let is_whole = |name| {
-        sheet.grade.parts().any(|part| part.name == name && part.totals.passed == part.tests.len())
+        sheet
+            .grade
+            .parts()
+            .any(|part| part.name == name && part.tests.iter().all(TestGrade::has_all_points))
     };
     let mut cases = suites::cases();
     cases.retain(|case| case.early && case.kind == TestKind::Extra && is_whole(case.part));
     cases.retain(|case| tests.iter().all(|test| test.name != case.name));
     let like_its_part = |case: protocol::TestCase| {
         let one = sheet.planned_test(tests.iter().position(|test| test.part == case.part)?);
-        let seed = one.seeds.iter().find(|seed| !seed.hidden).map_or(1, |seed| seed.value);
-        let seeds = vec![Seed { value: seed, hidden: false }];
-        Some(PlannedTest { case, points: 0.0, rule: ScoringRule::All, seeds, faults: 0, ..one })
+        Some(one.single_run_of(case))
     };
     cases.into_iter().filter_map(like_its_part).collect()
 }

@@ -24,6 +24,7 @@ use tempfile::TempDir;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
+    blame,
     isolation::{self, Isolation, RunMode},
     policy::{NO_DEADLINE, PlannedTest, Seed},
     result::{RunGrade, Status, TestGrade},
@@ -141,6 +142,10 @@ impl Grader {
     pub(super) async fn grade(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
         sheet.borrow_mut().grade.notes.extend(self.capabilities.missing_isolation_notes());
         strays::adopt_orphans()?;
+        let tests = sheet.borrow().planned_tests().to_vec();
+        if let Err(problem) = self.try_to_start_runs(&tests).await {
+            return sheet.borrow_mut().abort_grading(&problem);
+        }
         if !self.build(sheet).await? {
             return Ok(());
         }
@@ -221,9 +226,11 @@ impl Grader {
             };
             let slot = self.take_run_slot();
             let run = self.run_all_modes(&planned, done, needs_shared_memory, slot).await;
+            let is_finished = sheet.borrow_mut().record_run(index, run);
+            self.run_omitted_official_tests(index, sheet, slot).await;
             self.release_run_slot(slot);
             let mut sheet = sheet.borrow_mut();
-            if sheet.record_run(index, run) {
+            if is_finished {
                 sheet.write_reports()?;
             } else if self.has_platform_timeout {
                 waiting.borrow_mut().push_back(index);
@@ -262,8 +269,9 @@ impl Grader {
     }
 
     /// Runs the test with the seed at index `index`. If the run must pass both with and without
-    /// isolation, the first failure counts.
-    async fn run_all_modes(
+    /// isolation, the first failure counts. A test that skips itself when it is isolated gets the
+    /// result of a run in one process.
+    pub(super) async fn run_all_modes(
         &self,
         planned: &PlannedTest,
         index: usize,
@@ -275,26 +283,28 @@ impl Grader {
             isolation.required_run_modes(&planned.case, index, needs_shared_memory, has_time)
         };
         let isolation = self.isolation.as_ref().filter(|_| !self.has_threads.get());
-        let [before @ .., last] = isolation.map_or(&[RunMode::Shared][..], modes) else {
-            unreachable!("every run has at least one mode")
-        };
-        for mode in before {
-            let run = self.perform_run(planned, planned.seeds[index], slot, *mode).await;
-            if run.failure.is_some() {
+        let modes = isolation.map_or(&[RunMode::Shared][..], modes);
+        let run_in = |mode| self.perform_run(planned, planned.seeds[index], slot, mode);
+        let mut shared = None;
+        if modes.contains(&RunMode::Shared) {
+            let run = run_in(RunMode::Shared).await;
+            if run.failure.is_some() || !modes.contains(&RunMode::Isolated) {
                 return run;
             }
+            shared = Some(run);
         }
-        let run = self.perform_run(planned, planned.seeds[index], slot, *last).await;
-        if *last == RunMode::Isolated
-            && self.can_fall_back_to_unisolated_runs()
-            && failed_to_start_thread(&run)
-        {
+        let isolated = run_in(RunMode::Isolated).await;
+        if self.can_fall_back_to_unisolated_runs() && failed_to_start_thread(&isolated) {
             // An isolated server is limited to one thread. That is our limitation, not the
             // student's bug.
             self.has_threads.set(true);
-            return self.perform_run(planned, planned.seeds[index], slot, RunMode::Shared).await;
+        } else if isolated.skip_reason().is_none() {
+            return isolated;
         }
-        run
+        match shared {
+            Some(run) => run,
+            None => run_in(RunMode::Shared).await,
+        }
     }
 
     /// Returns whether a submission that starts threads may fall back to runs without isolation. It
@@ -344,11 +354,12 @@ impl Grader {
                 if let Some(failure) = &mut ended.record.failure {
                     failure.message = failure.message.replace(&prefix, "");
                 }
-                // Deleting the run's folder can fail if the run created subfolders that only it
-                // could empty. They are removed with the grader's other files, or when the machine
-                // is discarded.
-                own.close().ok();
-                to_run_grade(ended.record, seed.hidden, &printed)
+                let disk = blame::delete_run_folder(own);
+                let mut run = to_run_grade(ended.record, seed.hidden, &printed);
+                run.possible_machine_fault = ended.possible_machine_fault;
+                let program = self.submission_programs_folder().join(suite_name(planned));
+                blame::review_failure(&mut run, planned, mode, &program, &disk);
+                run
             }
             Err(error) => {
                 let (kind, message) = describe_start_failure(&error);
@@ -373,9 +384,7 @@ impl Grader {
         } else {
             self.submission_programs_folder()
         };
-        let is_mine = is_my_test(planned.case.name);
-        let suite =
-            if is_mine { MY_TESTS_SUITE } else { suites::crate_for_part(planned.case.part) };
+        let suite = suite_name(planned);
         let program = folder.join(suite);
         if !program.is_file() {
             return Err(io::Error::other(format!(
@@ -413,6 +422,12 @@ impl Grader {
             .with_user(self.users.uid_for_slot(slot))?
             .command(program, &environment)
     }
+}
+
+/// Returns the name of the program that contains this test.
+fn suite_name(planned: &PlannedTest) -> &'static str {
+    let is_mine = is_my_test(planned.case.name);
+    if is_mine { MY_TESTS_SUITE } else { suites::crate_for_part(planned.case.part) }
 }
 
 /// Returns the total CPU time of all child processes that have exited.

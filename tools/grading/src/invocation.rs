@@ -305,6 +305,7 @@ impl<'a> Invocation<'a> {
             BuildOutcome::Unfinished | BuildOutcome::Done => {}
         }
         grade.describe_missing_runs().iter().for_each(|note| print_note(note));
+        print_warnings(&grade.possible_machine_faults);
         let totals = grade.totals();
         let (points, most, percent) =
             (totals.points, totals.points_max, totals.share_of_points() * 100.0);

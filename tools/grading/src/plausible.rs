@@ -21,7 +21,7 @@ pub(super) fn implausible_traffic_notes(tests: &[TestGrade]) -> Vec<String> {
 /// Returns a sentence for staff if a run of this test passed with fewer bytes or requests than an
 /// honest solution must send.
 fn implausible_traffic_note(test: &TestGrade) -> Option<String> {
-    let passed = test.runs.iter().filter(|run| run.failure.is_none());
+    let passed = test.runs.iter().filter(|run| run.has_passed());
     passed.flat_map(|run| &run.sections).find_map(|section| {
         let (what, there, needed) = if BYTE_COUNT_TESTS_AND_MINIMUM.0.contains(&test.name.as_str())
         {

@@ -9,7 +9,7 @@ use runner::{build, output::print_note};
 
 use super::{
     build::{BuildError, Builder, Profile, first_error},
-    cargo_settings::CargoSettings,
+    cargo_settings::{CargoSettings, exposed_configuration_note, user_cargo_home},
     grader::Grader,
     isolation,
     result::BuildOutcome,
@@ -37,10 +37,14 @@ impl Grader {
         if let Some(isolation) = &self.isolation {
             scratch.sync_test_workspace(&isolation.files)?;
         }
-        let settings = CargoSettings::read(&self.settings_folder, &scratch.spare_cargo_home)?;
+        let settings = CargoSettings::read(
+            &self.settings_folder,
+            &scratch.spare_cargo_home,
+            self.capabilities.private_root,
+        )?;
         let builder = self.builder(&scratch, &settings, &scratch.workspace);
         if self.has_further_crates
-            && let Some(problem) = builder.fetch_further_crates().await?
+            && let Some(problem) = builder.lock_further_crates().await?
         {
             return sheet.borrow_mut().abort_grading(&problem).map(|()| false);
         }
@@ -57,6 +61,7 @@ impl Grader {
             wanted.extend(isolation::server_host_programs(&self.labs));
         }
         sheet.borrow_mut().grade.notes.extend(builder.missing_landlock_note()?);
+        sheet.borrow_mut().grade.notes.extend(exposed_configuration_note(&user_cargo_home()));
         let mut built = builder.build(&wanted, &self.submission_programs_folder()).await?;
         if built.is_ok() {
             built = self.build_tests(&scratch, &settings).await?;
@@ -65,32 +70,41 @@ impl Grader {
             self.build_custom_tests(&builder, sheet).await?;
         }
         let mut sheet = sheet.borrow_mut();
-        let errors = match built {
-            Ok(()) => {
-                if is_new {
-                    scratch.mark_as_built()?;
-                    self.restart_clock()?;
-                }
-                self.is_typical.set(differs && !is_new);
-                sheet.grade.build = BuildOutcome::Done;
-                return sheet.write_reports().map(|()| true);
+        if let Err(error) = built {
+            return self.record_build_error(error, &scratch, &mut sheet).map(|()| false);
+        }
+        if is_new {
+            scratch.mark_as_built()?;
+            self.restart_clock()?;
+        }
+        self.is_typical.set(differs && !is_new);
+        sheet.grade.build = BuildOutcome::Done;
+        sheet.write_reports().map(|()| true)
+    }
+
+    /// Completes the grade of a submission that could not be built.
+    fn record_build_error(
+        &self,
+        error: BuildError,
+        scratch: &ScratchWorkspace,
+        sheet: &mut ScoreSheet,
+    ) -> io::Result<()> {
+        match error {
+            BuildError::Broken(errors) => self.record_compile_errors(&errors, sheet),
+            BuildError::Doubtful { errors, cause } => {
+                sheet.add_possible_machine_fault("the build failed", cause);
+                self.record_compile_errors(&errors, sheet)
             }
-            Err(BuildError::Lacking(need, output)) => {
-                return sheet
-                    .abort_grading(&need.describe_shortage(&output, &scratch))
-                    .map(|()| false);
+            BuildError::Lacking(need, output) => {
+                sheet.abort_grading(&need.describe_shortage(&output, scratch))
             }
-            Err(BuildError::Broken(errors)) => errors,
-            Err(BuildError::TimedOut(limit)) => {
-                let fault = format!("the build did not finish within {} s", limit.as_secs_f64());
-                return sheet
-                    .abort_grading(&format!(
-                        "{fault}\nfix: run the same command again; it continues the build"
-                    ))
-                    .map(|()| false);
-            }
-        };
-        self.record_compile_errors(&errors, &mut sheet).map(|()| false)
+            BuildError::Machine(problem) => sheet.abort_grading(&problem),
+            BuildError::TimedOut(limit) => sheet.abort_grading(&format!(
+                "the build did not finish within {} s\n\
+                 fix: run the same command again; it continues the build",
+                limit.as_secs_f64()
+            )),
+        }
     }
 
     /// Records that the submission does not compile. It gets no score, rather than zero points, if
@@ -113,7 +127,7 @@ impl Grader {
         sheet: &RefCell<ScoreSheet>,
     ) -> io::Result<()> {
         let built = builder.build(&[MY_TESTS_SUITE], &self.submission_programs_folder()).await?;
-        if let Err(BuildError::Broken(errors)) = built {
+        if let Err(BuildError::Broken(errors) | BuildError::Doubtful { errors, .. }) = built {
             let first = first_error(&errors);
             let note = format!(
                 "the staff's own tests ({MY_TESTS_SUITE}) do not compile with this submission: {first}"
@@ -150,6 +164,7 @@ impl Grader {
             capabilities,
             profile,
             settings,
+            has_further_crates: self.has_further_crates,
             affected_crates,
             folder,
             cpu_time,
@@ -173,7 +188,7 @@ impl Grader {
             .build(&tests, &self.test_programs_folder())
             .await?
         {
-            Err(BuildError::Broken(errors)) => {
+            Err(BuildError::Broken(errors) | BuildError::Doubtful { errors, .. }) => {
                 Err(io::Error::other(format!("the tests cannot be built:\n{errors}")))
             }
             built => Ok(built),

@@ -34,6 +34,10 @@ pub(super) struct Grade {
     /// threads, and copied work.
     #[serde(default, rename = "additional")]
     pub(super) findings: Vec<String>,
+    /// The losses of points that either the machine or the submission may have caused. Staff must
+    /// review them, and `lab grade-all` grades the submission again when it is repeated.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) possible_machine_faults: Vec<String>,
     /// Messages for staff about settings of the policy that have no effect.
     #[serde(default)]
     pub(super) policy_warnings: Vec<String>,
@@ -149,6 +153,9 @@ pub(super) enum Status {
     Passed,
     /// The test earned some of its points, or none.
     Failed,
+    /// All of the test's runs skipped themselves. It earned all its points or none, depending on
+    /// [the official tests of its part](crate::skips).
+    Skipped,
     /// One of the test's runs [is inconclusive](is_inconclusive). The test has no score, which is
     /// different from zero points, and must be run again.
     Ungraded,
@@ -171,8 +178,11 @@ pub(super) struct RunGrade {
     /// costs no points.
     #[serde(skip)]
     pub(super) warning: Option<String>,
-    /// Why the run failed, or `None` if it passed.
+    /// Why the run failed, or `None` if it passed or was skipped.
     pub(super) failure: Option<Failure>,
+    /// A cause of the failure for which either the machine or the submission may be to blame.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) possible_machine_fault: Option<String>,
     /// The titles and statistics of the sections that passed.
     pub(super) sections: Vec<Section>,
     /// The duration of the run in seconds, on the test's own clock, which may be virtual.
@@ -306,6 +316,23 @@ impl TestGrade {
         self.runs.iter().filter_map(|run| Some((run, run.failure.as_ref()?)))
     }
 
+    /// Returns the number of runs that passed, and the number of those that failed.
+    pub(super) fn passed_and_failed_runs(&self) -> (u64, u64) {
+        let passed = self.runs.iter().filter(|run| run.has_passed()).count();
+        (passed as u64, self.failures().count() as u64)
+    }
+
+    /// Returns whether the test has runs, and all of them were skipped.
+    pub(super) fn has_only_skipped_runs(&self) -> bool {
+        !self.runs.is_empty() && self.passed_and_failed_runs() == (0, 0)
+    }
+
+    /// Returns whether the test has passed, or has earned its points by a skip.
+    pub(super) fn has_all_points(&self) -> bool {
+        self.status == Status::Passed
+            || self.status == Status::Skipped && self.points == self.points_max
+    }
+
     /// Returns the message of the problem that left this test ungraded, if there was one.
     pub(super) fn ungraded_reason(&self) -> Option<&str> {
         self.failures()
@@ -317,6 +344,18 @@ impl TestGrade {
     /// the test's own clock.
     pub(super) fn total_run_seconds(&self, of: fn(&RunGrade) -> f64) -> f64 {
         self.runs.iter().fold(0.0, |sum, run| sum + of(run))
+    }
+}
+
+impl RunGrade {
+    /// Returns why the test skipped itself in this run, or `None` if the run passed or failed.
+    pub(super) fn skip_reason(&self) -> Option<&str> {
+        self.sections.iter().find_map(Section::why_skipped).filter(|_| self.failure.is_none())
+    }
+
+    /// Returns whether the run neither failed nor was skipped.
+    pub(super) fn has_passed(&self) -> bool {
+        self.failure.is_none() && self.skip_reason().is_none()
     }
 }
 

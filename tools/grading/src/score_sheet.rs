@@ -6,7 +6,7 @@ use std::{
     time::Instant,
 };
 
-use protocol::{Failure, FailureKind, RunRecord, course::is_my_test};
+use protocol::{Failure, FailureKind, RunRecord, TestCase, course::is_my_test};
 use runner::words::repetition_label;
 
 use super::{
@@ -17,6 +17,7 @@ use super::{
         Grade, GradingVersion, LeaderboardEntry, RunGrade, Status, TestGrade, Visibility,
         is_inconclusive,
     },
+    skips::{OmittedTests, has_had_its_runs},
     text::{PartToKeep, shorten},
 };
 
@@ -35,6 +36,7 @@ const INCREASE_TIME_LIMIT_HINT: &str =
 pub(super) struct ScoreSheet {
     pub(super) grade: Grade,
     tests: Vec<PlannedTest>,
+    omitted: OmittedTests,
     leaderboard: bool,
     out: PathBuf,
     started: Instant,
@@ -61,10 +63,16 @@ impl ScoreSheet {
         Self {
             grade,
             tests,
+            omitted: OmittedTests::new(&policy.omitted_official_tests),
             leaderboard: policy.leaderboard,
             out: out.to_owned(),
             started: Instant::now(),
         }
+    }
+
+    /// Returns the plans of all tests.
+    pub(super) fn planned_tests(&self) -> &[PlannedTest] {
+        &self.tests
     }
 
     /// Returns the plan of the test at `index`.
@@ -83,7 +91,7 @@ impl ScoreSheet {
         report::write_all(&self.grade, &self.out)
     }
 
-    /// Records a run of the test at `index`. Returns whether the test is finished.
+    /// Records a run of the test at `index`. Returns whether the test needs no further runs.
     pub(super) fn record_run(&mut self, index: usize, run: RunGrade) -> bool {
         self.add_warning(index, &run);
         let test = &mut self.grade.tests[index];
@@ -94,27 +102,57 @@ impl ScoreSheet {
             return true;
         }
         let (planned, rule) = (test.planned, self.tests[index].rule);
-        let passed = test.runs.iter().filter(|run| run.failure.is_none()).count() as u64;
-        let done = test.runs.len() as u64;
-        let over = done == planned || rule.is_settled(passed, done - passed, planned);
-        if over {
-            award_points(test, rule.share_of_points(passed, planned));
+        let (passed, failed) = test.passed_and_failed_runs();
+        let over = has_had_its_runs(test) || rule.is_settled(passed, failed, planned);
+        if over && !test.has_only_skipped_runs() {
+            award_points(test, rule.share_of_points(passed, failed, planned));
         }
+        self.score_skipped_tests();
         over
+    }
+
+    /// Returns an official test that the policy omits, if it must run to decide the points of the
+    /// test at `index`. Each test is returned only once.
+    pub(super) fn start_omitted_test(&mut self, index: usize) -> Option<TestCase> {
+        self.omitted.start_next(&self.grade.tests[index], &self.grade.tests)
+    }
+
+    /// Records the run of a test that [`Self::start_omitted_test`] has returned.
+    pub(super) fn record_omitted_run(&mut self, case: &TestCase, run: RunGrade) {
+        self.omitted.record(case, run);
+        self.score_skipped_tests();
+    }
+
+    /// Scores each skipped test whose points the official tests have decided by now.
+    fn score_skipped_tests(&mut self) {
+        for index in 0..self.grade.tests.len() {
+            let test = &self.grade.tests[index];
+            if test.status == Status::NotRun
+                && has_had_its_runs(test)
+                && test.has_only_skipped_runs()
+                && let Some(earns) = self.omitted.earns_points(test, &self.grade.tests)
+            {
+                let test = &mut self.grade.tests[index];
+                test.points = if earns { test.points_max } else { 0.0 };
+                test.status = Status::Skipped;
+            }
+        }
     }
 
     /// Scores each unfinished test by the runs that it has had, and notes how many those were.
     pub(super) fn score_unfinished_tests(&mut self) {
         for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
-            let done = test.runs.len() as u64;
-            let passed = done - test.failures().count() as u64;
-            if test.status == Status::NotRun
-                && let Some(share) = planned.rule.share_after_fewer_runs(passed, done, test.planned)
-            {
+            if test.status != Status::NotRun || has_had_its_runs(test) {
+                continue;
+            }
+            let (passed, failed) = test.passed_and_failed_runs();
+            let share = planned.rule.share_after_fewer_runs(passed, failed, test.planned);
+            test.is_cut_short = share.is_some() || test.has_only_skipped_runs();
+            if let Some(share) = share {
                 award_points(test, share);
-                test.is_cut_short = true;
             }
         }
+        self.score_skipped_tests();
         if let Some(note) = self.grade.describe_missing_runs() {
             self.add_note_for_student_and_staff(note);
         }
@@ -166,26 +204,52 @@ impl ScoreSheet {
     /// Stops grading for a reason that is not the submission's fault. Tests without a verdict are
     /// marked as ungraded and must be run again.
     pub(super) fn abort_grading(&mut self, why: &str) -> io::Result<()> {
-        for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
-            let Some(seed) = planned.seeds.get(test.runs.len()) else { continue };
-            if test.status == Status::NotRun {
-                test.runs.push(run_that_could_not_start(
-                    *seed,
-                    FailureKind::Machine,
-                    why.to_owned(),
-                ));
-                test.status = Status::Ungraded;
-            }
+        for (index, planned) in self.tests.iter().enumerate() {
+            let test = &self.grade.tests[index];
+            let seed = planned.seeds.get(test.runs.len()).or(planned.seeds.last());
+            let Some(&seed) = seed.filter(|_| test.status == Status::NotRun) else { continue };
+            let why = if test.has_only_skipped_runs() && has_had_its_runs(test) {
+                let why = self.omitted.ungraded_reason(test, &self.grade.tests).unwrap_or(why);
+                format!("it was skipped, and its part's official tests have no verdict: {why}")
+            } else {
+                why.to_owned()
+            };
+            let test = &mut self.grade.tests[index];
+            test.runs.push(run_that_could_not_start(seed, FailureKind::Machine, why));
+            (test.status, test.is_cut_short) = (Status::Ungraded, false);
         }
         self.finish()
     }
 
+    /// Records that `what` has cost points for a `cause` that may be the machine's fault.
+    pub(super) fn add_possible_machine_fault(&mut self, what: &str, cause: &str) {
+        let finding = format!("{what}, but the machine may be at fault: {cause}");
+        self.grade.possible_machine_faults.push(finding);
+    }
+
+    /// Records each test that has lost points in a run that the machine may have disturbed.
+    fn add_possible_machine_faults_of_runs(&mut self) {
+        let fault_of = |test: &TestGrade| {
+            let judging = self.omitted.runs_for(test).filter(|_| test.status == Status::Skipped);
+            let cause =
+                test.runs.iter().chain(judging).find_map(|run| run.possible_machine_fault.clone());
+            Some((format!("{} lost points", test.name), cause?))
+        };
+        let is_scored = |test: &&TestGrade| matches!(test.status, Status::Failed | Status::Skipped);
+        let lost = self.grade.tests.iter().filter(is_scored).filter(|test| !test.has_all_points());
+        for (what, cause) in lost.filter_map(fault_of).collect::<Vec<_>>() {
+            self.add_possible_machine_fault(&what, &cause);
+        }
+    }
+
     /// Completes the grade and writes the reports. Ungraded tests must be run again.
     pub(super) fn finish(&mut self) -> io::Result<()> {
+        self.add_possible_machine_faults_of_runs();
         self.grade.finished = self.grade.ungraded_points_and_reason().is_none();
         self.grade.look_at = plausible::implausible_traffic_notes(&self.grade.tests);
+        self.grade.look_at.extend(self.grade.possible_machine_faults.iter().cloned());
         self.grade.look_at.extend(self.grade.findings.iter().cloned());
-        let complete = self.grade.tests.iter().all(|test| test.status == Status::Passed);
+        let complete = self.grade.tests.iter().all(TestGrade::has_all_points);
         // Fewer runs send fewer messages, which must not improve a rank.
         let complete = complete && self.grade.describe_missing_runs().is_none();
         if self.leaderboard && complete && !self.grade.tests.is_empty() {
@@ -263,6 +327,7 @@ pub(super) fn to_run_grade(record: RunRecord, hidden: bool, output: &str) -> Run
         strict: false,
         warning: warning.map(|warning| shorten(&warning, PartToKeep::Start(MESSAGE_BYTES_MAX))),
         failure: failure.map(truncate_failure),
+        possible_machine_fault: None,
         sections,
         seconds,
         wall_seconds,
@@ -294,46 +359,4 @@ fn leaderboard_entries(grade: &Grade) -> Vec<LeaderboardEntry> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::policy::PolicySource;
-
-    /// The runs are given as text, in which `+` passes and `-` fails.
-    #[test]
-    fn a_test_that_is_cut_short_is_scored_on_its_runs() {
-        let (folder, all) =
-            (tempfile::tempdir().expect("a folder"), test_support::all_test_cases());
-        for (rule, runs, points) in [
-            ("all", "++", Some(1.0)),
-            ("all", "", None),
-            ("fraction", "+-++", Some(0.75)),
-            ("18 of 20", "+++", Some(1.0)),
-            ("18 of 20", "+-", None),
-        ] {
-            let file = folder.path().join("policy.toml");
-            std::fs::write(&file, format!("labs = ['2A']\ndefaults.rule = '{rule}'"))
-                .expect("written");
-            let source = PolicySource::read(Some(&file), None).expect("it exists");
-            let policy = source.plan(&all, &[], &[]).expect("it is good");
-            let mut sheet =
-                ScoreSheet::new("ada".into(), GradingVersion::default(), &policy, folder.path());
-            for run in runs.chars() {
-                let failure =
-                    (run == '-').then(|| Failure::new(FailureKind::Check, "no".into(), 0.0));
-                sheet.record_run(0, RunGrade { failure, ..RunGrade::default() });
-            }
-            sheet.score_unfinished_tests();
-            sheet.abort_grading("no time is left").expect("the reports can be written");
-            let test = &sheet.grade.tests[0];
-            assert_eq!(
-                (test.status != Status::Ungraded).then_some(test.points),
-                points,
-                "{rule} {runs}"
-            );
-            let note = format!("scored on {} of their 20 runs", runs.len());
-            for notes in [&sheet.grade.notes, &sheet.grade.look_at] {
-                assert_eq!(notes.concat().contains(&note), points.is_some(), "{notes:?}");
-            }
-        }
-    }
-}
+mod tests;

@@ -95,6 +95,7 @@ fn format_part_result(part: &Part) -> String {
     let mut text = String::new();
     for test in part.decode_tests().unwrap_or_default() {
         let word = match test.status {
+            _ if test.skipped => "skipped",
             Outcome::Pass => "passed",
             Outcome::Fail => "FAILED",
             Outcome::Error => "not run",

@@ -26,6 +26,8 @@ pub(crate) struct Totals {
     pub(crate) failed: usize,
     /// Tests without a verdict, ungraded ones included.
     pub(crate) not_run: usize,
+    /// Tests that skipped themselves, whether or not they earned their points.
+    pub(crate) skipped: usize,
 }
 
 impl Totals {
@@ -40,6 +42,7 @@ impl Totals {
             match status {
                 Status::Passed => all.passed += 1,
                 Status::Failed => all.failed += 1,
+                Status::Skipped => all.skipped += 1,
                 Status::NotRun | Status::Ungraded => all.not_run += 1,
             }
         }

@@ -27,6 +27,7 @@ use super::{
 use crate::{
     files::{ignore_not_found, replace},
     report::GRADE_JSON,
+    result::Grade,
 };
 
 /// The file that stores the submission's fingerprint at the time of grading.
@@ -47,11 +48,16 @@ pub(super) enum Outcome {
     Interrupted,
 }
 
-/// Returns whether grading of the submission's current version has finished.
+/// Returns whether grading of the submission's current version has finished, and has cost no points
+/// for which the machine may be to blame.
 pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
     let then = fs::read_to_string(submission.out.join(FINGERPRINT_FILE)).ok();
     let now = fingerprint::hash_grading_inputs(batch, submission).ok();
-    then.is_some() && then == now && submission.is_finished()
+    let is_certain = |grade: Grade| grade.possible_machine_faults.is_empty();
+    then.is_some()
+        && then == now
+        && submission.is_finished()
+        && submission.read_grade().is_some_and(is_certain)
 }
 
 /// Grades a submission, unless `stop` interrupts it. `slot` is the build folder, which no other

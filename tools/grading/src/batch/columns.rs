@@ -47,10 +47,13 @@ const SUBMISSION_COLUMNS: &[Column] = &[
     One("passed", "passed", |row| Number(row.totals.passed as f64)),
     One("failed", "failed", |row| Number(row.totals.failed as f64)),
     One("not_run", "not run", |row| Number(row.totals.not_run as f64)),
+    One("", "skipped", |row| Number(row.totals.skipped as f64)),
     One("wall_seconds", "seconds", |row| Seconds(row.grade.wall_seconds)),
     Parts("points_PART", ""),
     One("reason", "", |row| text_cell(&row.reason)),
     One("look_at", "", |row| text_cell(row.findings_for_staff())),
+    // This column is the last of `summary.csv`, because scripts may count the others.
+    One("skipped", "", |row| Number(row.totals.skipped as f64)),
     One("", "state", |row| text_cell(row.state_with_details())),
 ];
 

@@ -30,8 +30,9 @@ use runner::output::print_note;
 /// Help text shown below the options.
 pub const HELP: &str = "\
 Each folder and each zip or tar archive in SUBMISSIONS is one submission. A graded submission is
-skipped unless it, the policy or --lab has changed, so after a crash or Ctrl-C the same command
-continues where it stopped. To grade a submission again, remove its folder in OUT/graded.
+skipped unless it, the policy or --lab has changed, or the machine may have cost it points. After a
+crash or Ctrl-C, the same command therefore continues where it stopped. To grade a submission again,
+remove its folder in OUT/graded.
 
   OUT/graded/NAME/    the reports of `lab grade`, and its output in lab.log
   OUT/summary.csv     one row per submission, with its points in total and by part

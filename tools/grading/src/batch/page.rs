@@ -120,6 +120,7 @@ fn render_results_by_test(rows: &[SubmissionRow]) -> Markup {
     table.add_column("passed", sums().map(|all| Cell::Number(all.passed as f64)));
     table.add_column("failed", sums().map(|all| Cell::Number(all.failed as f64)));
     table.add_column("not run", sums().map(|all| Cell::Number(all.not_run as f64)));
+    table.add_column("skipped", sums().map(|all| Cell::Number(all.skipped as f64)));
     table.add_column("points lost", sums().map(|all| Cell::Points(all.points_max - all.points)));
     html! { @if !tests.is_empty() { h2 { "Tests" } (table.html(|_| None)) } }
 }

@@ -34,7 +34,8 @@ pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
     )
 }
 
-/// Returns the warnings about settings without effect, gaps in the sandbox, and withheld scores.
+/// Returns the warnings about settings without effect, gaps in the sandbox, withheld scores, and
+/// points that the machine may have cost.
 fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
     let mut warnings =
         rows.iter().flat_map(|row| &row.grade.policy_warnings).unique().cloned().collect_vec();
@@ -47,6 +48,10 @@ fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
     }
     let withheld = rows.iter().filter(|row| row.state == NOTHING_TO_GRADE && row.build == "failed");
     warnings.extend(withheld.map(|row| format!("{}: {}", row.name, row.findings_for_staff())));
+    warnings.extend(rows.iter().filter_map(|row| {
+        let (name, first) = (&row.name, row.grade.possible_machine_faults.first()?);
+        Some(format!("{name}: {first}; repeat this command to grade the submission again"))
+    }));
     warnings
 }
 

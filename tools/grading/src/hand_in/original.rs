@@ -37,7 +37,7 @@ impl OriginalWorkspace {
         // A handout's lock file lists crates that only the omitted labs need. Graded builds may not
         // change the lock file, so update it here.
         let spare_home = tempfile::tempdir()?;
-        let settings = CargoSettings::read(workspace, spare_home.path())?;
+        let settings = CargoSettings::read(workspace, spare_home.path(), false)?;
         let update_lock_file = || {
             let mut cargo = Command::new("cargo");
             cargo.args(&settings.arguments).env("CARGO_HOME", &settings.home);

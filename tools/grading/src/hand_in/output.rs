@@ -6,6 +6,7 @@ use handout::Lab;
 use itertools::Itertools;
 
 use crate::{
+    report::verdict_line,
     result::{Grade, Status},
     student_files::source_folder,
     submission::Submission,
@@ -41,7 +42,8 @@ pub(super) fn describe_build_risks(submission: &Submission) -> Option<String> {
     Some(lines.join("\n")).filter(|text| !text.is_empty())
 }
 
-/// Lists the points of each part, with the first line of each failed test's message.
+/// Lists the points of each part, with the first line of each failed test's message, and the
+/// reason for each skip.
 pub(super) fn describe_points(grade: &Grade) -> String {
     if let Some(why) = grade.build.error() {
         return strip_control_characters(why);
@@ -52,11 +54,14 @@ pub(super) fn describe_points(grade: &Grade) -> String {
             (text::format_points(part.totals.points), text::format_points(part.totals.points_max));
         lines.push(format!("{:<8} {got} of {most}", part.name));
         for test in part.tests.iter().filter(|test| test.status != Status::Passed) {
-            let why = test.failures().next().map_or("not run", |(_, failure)| &failure.message);
+            let why = match test.failures().next() {
+                Some((_, failure)) => failure.message.clone(),
+                None => verdict_line(test),
+            };
             lines.push(format!(
                 "    {}: {}",
                 test.name,
-                first_line(&strip_control_characters(why))
+                first_line(&strip_control_characters(&why))
             ));
         }
     }

@@ -53,6 +53,8 @@ pub(super) struct Policy {
     pub(super) crates: AllowedCrates,
     /// The graded tests, in the course's order.
     pub(super) tests: Vec<PlannedTest>,
+    /// The official tests of the graded parts that the policy leaves out.
+    pub(super) omitted_official_tests: Vec<TestCase>,
     /// The time limit for grading one submission, if the policy sets one.
     pub(super) total: Option<Duration>,
     /// The wall time limit for the build.

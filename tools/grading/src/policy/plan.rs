@@ -4,7 +4,10 @@ use std::{collections::HashSet, time::Duration};
 
 use anyhow::{Result, anyhow};
 use itertools::Itertools;
-use protocol::{Clock, TestCase, TestKind, course::is_my_test};
+use protocol::{
+    Clock, TestCase, TestKind,
+    course::{STEPS, is_my_test},
+};
 use toml::Spanned;
 
 use super::{
@@ -64,6 +67,17 @@ pub(crate) struct PlannedTest {
     pub(crate) strict: bool,
 }
 
+impl PlannedTest {
+    /// Returns the plan for one run of another test, with this test's limits and first public seed,
+    /// and without points. It uses the same clock and gives the same verdict as `lab test`.
+    pub(crate) fn single_run_of(self, case: TestCase) -> Self {
+        let seed = self.seeds.iter().find(|seed| !seed.hidden).map_or(1, |seed| seed.value);
+        let seeds = vec![Seed { value: seed, hidden: false }];
+        let (clock, rule) = (case.effective_clock(Clock::Virtual), ScoringRule::All);
+        Self { case, points: 0.0, rule, seeds, clock, faults: 0, strict: false, ..self }
+    }
+}
+
 impl ScoredTest for PlannedTest {
     fn part(&self) -> &str {
         self.case.part
@@ -98,6 +112,7 @@ pub(super) fn plan_policy(
     let can_be_graded = |case: &&TestCase| {
         position(case.part).is_some()
             && !matches!(case.kind, TestKind::Fixture | TestKind::Scenario)
+            && !is_stage_of_lab_play(case)
     };
     let mut cases = all.iter().filter(can_be_graded).copied().collect_vec();
     cases.sort_by_key(|case| position(case.part));
@@ -106,7 +121,8 @@ pub(super) fn plan_policy(
         cases.iter().filter(|case| planner.is_graded(case, &planner.sections.layers(case)));
     let sharers = counted.filter_map(|case| planner.shared_points(case)).counts_by(offset_of);
     cases.retain(|case| scope.contains_test(case.part, case.name));
-    let (mut tests, mut used) = (Vec::new(), HashSet::new());
+    let (mut tests, mut omitted_official_tests) = (Vec::new(), Vec::new());
+    let mut used = HashSet::new();
     for case in &cases {
         let layers = planner.sections.layers(case);
         if planner.is_graded(case, &layers) {
@@ -115,6 +131,8 @@ pub(super) fn plan_policy(
             let count = setting.and_then(|points| sharers.get(&offset_of(points))).unwrap_or(&1);
             let points = setting.map_or(Ok(1.0), |points| planner.validate_points(points))?;
             tests.push(planner.plan_test(case, &layers, points / *count as f64)?);
+        } else if case.kind == TestKind::Official {
+            omitted_official_tests.push(*case);
         }
         used.extend(layers.used.take());
     }
@@ -131,12 +149,19 @@ pub(super) fn plan_policy(
         warnings: warnings.concat(),
         crates: AllowedCrates::new(source, &file.crates)?,
         tests,
+        omitted_official_tests,
         total: total.map(|total| planner.validate_seconds("total_seconds", total)).transpose()?,
         build: planner.validate_seconds("build_seconds", build)?,
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_penalty_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
     })
+}
+
+/// Returns whether the test only sets up the servers for `lab play`. Such a test demands no work of
+/// them, so it is never graded.
+fn is_stage_of_lab_play(case: &TestCase) -> bool {
+    case.name.strip_prefix("TestPlay").is_some_and(|rest| STEPS.iter().any(|it| it.name == rest))
 }
 
 /// Returns the offset of a value in the file, which identifies the setting.

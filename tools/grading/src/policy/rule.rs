@@ -35,30 +35,29 @@ impl ScoringRule {
         Ok(Self::AtLeast(needed))
     }
 
-    /// Returns the share of a test's points, from 0 to 1, if `passed` of its `planned` runs passed.
-    pub(crate) fn share_of_points(self, passed: u64, planned: u64) -> f64 {
+    /// Returns the share of a test's points, from 0 to 1, if `passed` of its `planned` runs passed
+    /// and `failed` failed. Other runs, such as skipped ones, count for neither side, so a rule such
+    /// as `4 of 5` requires that proportion of passes. At least one run must have passed or failed.
+    pub(crate) fn share_of_points(self, passed: u64, failed: u64, planned: u64) -> f64 {
         let holds = |holds: bool| if holds { 1.0 } else { 0.0 };
         match self {
-            Self::All => holds(passed == planned),
-            Self::AtLeast(needed) => holds(passed >= needed),
+            Self::All => holds(failed == 0),
+            Self::AtLeast(needed) => holds(passed * planned >= needed * (passed + failed)),
             // The conversion is exact, because counts of runs are far below 2^52.
-            Self::Fraction => passed as f64 / planned as f64,
+            Self::Fraction => passed as f64 / (passed + failed) as f64,
         }
     }
 
-    /// Returns the share of the points if time ran out after `done` of the `planned` runs, and
-    /// before the rule was settled. Returns `None` if those runs do not suggest a verdict.
+    /// Like [`Self::share_of_points`], if time ran out before the rule was settled. Returns `None`
+    /// if the runs so far do not suggest a verdict.
     pub(crate) fn share_after_fewer_runs(
         self,
         passed: u64,
-        done: u64,
+        failed: u64,
         planned: u64,
     ) -> Option<f64> {
-        match self {
-            _ if done == 0 => None,
-            Self::AtLeast(needed) => (passed * planned >= needed * done).then_some(1.0),
-            Self::All | Self::Fraction => Some(self.share_of_points(passed, done)),
-        }
+        let share = (passed + failed > 0).then(|| self.share_of_points(passed, failed, planned));
+        share.filter(|&share| share > 0.0 || !matches!(self, Self::AtLeast(_)))
     }
 
     /// Returns whether the points are already certain, whatever the results of the remaining runs.
@@ -109,15 +108,15 @@ mod tests {
     #[test]
     fn the_share_of_points_depends_on_the_rule() {
         assert_eq!(
-            [0, 2, 3].map(|passed| ScoringRule::All.share_of_points(passed, 3)),
+            [0, 2, 3].map(|passed| ScoringRule::All.share_of_points(passed, 3 - passed, 3)),
             [0.0, 0.0, 1.0]
         );
         assert_eq!(
-            [1, 2, 3].map(|passed| ScoringRule::AtLeast(2).share_of_points(passed, 3)),
+            [1, 2, 3].map(|passed| ScoringRule::AtLeast(2).share_of_points(passed, 3 - passed, 3)),
             [0.0, 1.0, 1.0]
         );
         assert_eq!(
-            [0, 1, 4].map(|passed| ScoringRule::Fraction.share_of_points(passed, 4)),
+            [0, 1, 4].map(|passed| ScoringRule::Fraction.share_of_points(passed, 4 - passed, 4)),
             [0.0, 0.25, 1.0]
         );
     }

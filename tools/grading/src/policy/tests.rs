@@ -174,6 +174,18 @@ fn extra_tests_are_graded_if_the_policy_enables_them() {
 }
 
 #[test]
+fn a_stage_of_lab_play_is_never_graded() {
+    let policy =
+        parse_policy("extra = true\n[test.TestPlay2A]\npoints = 5\n", None).expect("valid");
+    assert!(policy.warnings.concat().contains("match no graded test: [test.TestPlay2A]"));
+    for edition in [2022, 2026] {
+        let tests = planned_tests(&format!("edition = {edition}\nextra = true\n"), None);
+        let mut names = tests.iter().chain(&policy.tests).map(|test| test.case.name);
+        assert_eq!(names.find(|name| name.starts_with("TestPlay")), None);
+    }
+}
+
+#[test]
 fn schedule_searches_are_graded_only_if_the_policy_lists_them() {
     let text = "[defaults]\nruns = 9\n[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let tests = planned_tests(text, Some("70"));

@@ -59,8 +59,12 @@ pub(crate) struct StepTestResult {
     pub(crate) name: String,
     pub(crate) status: Outcome,
     pub(crate) score: f64,
-    /// The failure message, which is empty if the test passed.
+    /// The failure message or the reason for a skip. It is empty if the test passed.
     pub(crate) message: String,
+    /// Whether the test skipped itself. The format has no status for that, so `status` then says
+    /// only whether the test earned its points.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) skipped: bool,
 }
 
 /// The outcome of a test or part.
@@ -100,7 +104,10 @@ fn to_classroom_part<'a>(
 fn to_step_test(grade: &Grade, test: &TestGrade) -> StepTestResult {
     let (status, message) = match (test.status, &grade.build) {
         (Status::Passed, _) => (Outcome::Pass, String::new()),
-        (Status::Failed, _) => (Outcome::Fail, describe::test_report(test)),
+        (Status::Skipped, _) if test.has_all_points() => {
+            (Outcome::Pass, describe::verdict_line(test))
+        }
+        (Status::Failed | Status::Skipped, _) => (Outcome::Fail, describe::test_report(test)),
         (Status::Ungraded, _) => (Outcome::Error, describe::test_report(test)),
         (Status::NotRun, BuildOutcome::Refused(reason)) => {
             (Outcome::Error, format!("not run: {reason}"))
@@ -112,7 +119,8 @@ fn to_step_test(grade: &Grade, test: &TestGrade) -> StepTestResult {
     };
     let message =
         shorten(&shorten(&message, PartToKeep::Lines(LINES_MAX)), PartToKeep::Page(BYTES_MAX));
-    StepTestResult { name: test.name.clone(), status, score: test.points, message }
+    let skipped = test.status == Status::Skipped;
+    StepTestResult { name: test.name.clone(), status, score: test.points, message, skipped }
 }
 
 impl Part {

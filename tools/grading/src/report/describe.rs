@@ -14,14 +14,16 @@ use crate::{
 const SHOWN_RUNS_MAX: usize = 3;
 
 /// Returns one line that says how many runs failed, and what the rule requires.
-pub(super) fn verdict_line(test: &TestGrade) -> String {
+pub(crate) fn verdict_line(test: &TestGrade) -> String {
     let (failed, done) = (test.failures().count(), test.runs.len());
-    // Runs are skipped once the verdict is certain or time has run out.
-    let planned = if (done as u64) < test.planned {
-        format!(", {} were planned", test.planned)
-    } else {
-        String::new()
+    let mut others = match test.runs.iter().filter_map(RunGrade::skip_reason).count() {
+        0 => String::new(),
+        skipped => format!(", {skipped} were skipped"),
     };
+    // No further runs are made once the verdict is certain or time has run out.
+    if (done as u64) < test.planned {
+        others += &format!(", {} were planned", test.planned);
+    }
     let fault = first_line(test.ungraded_reason().unwrap_or_default());
     match test.status {
         Status::NotRun if done > 0 => format!("not finished after {done} of {} runs", test.planned),
@@ -32,12 +34,24 @@ pub(super) fn verdict_line(test: &TestGrade) -> String {
         }
         Status::Ungraded => format!("ungraded: {fault}; it has to be run again"),
         Status::Passed => {
-            format!("passed: {failed} of {done} runs failed{planned} (rule: {})", test.rule)
+            format!("passed: {failed} of {done} runs failed{others} (rule: {})", test.rule)
         }
+        Status::Skipped => skip_line(test),
         Status::Failed => {
-            format!("failed: {failed} of {done} runs failed{planned} (rule: {})", test.rule)
+            format!("failed: {failed} of {done} runs failed{others} (rule: {})", test.rule)
         }
     }
+}
+
+/// Returns one line that says why a test was skipped, and whether it earns its points.
+fn skip_line(test: &TestGrade) -> String {
+    let reason = test.runs.iter().find_map(RunGrade::skip_reason).map_or("", first_line);
+    let points = if test.has_all_points() {
+        "this costs no points"
+    } else {
+        "it earns no points, because its part fails most of its official tests"
+    };
+    format!("skipped: {reason}; {points}")
 }
 
 /// Describes a test completely: the verdict, the first failures in full, the diagnosis, and the

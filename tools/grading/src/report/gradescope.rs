@@ -77,11 +77,12 @@ fn to_numbered_test((number, test): (usize, &TestGrade)) -> TestResult {
         score: (test.status != Status::Ungraded).then_some(test.points),
         max_score: test.points_max,
         // Gradescope supports only `passed` and `failed`. A test that was not run is therefore
-        // reported as failed, and its output says that it was not run.
+        // reported as failed, and its output says that it was not run. A skipped test has only its
+        // score and its output.
         status: match test.status {
             Status::Passed => Some("passed"),
             Status::Failed | Status::NotRun => Some("failed"),
-            Status::Ungraded => None,
+            Status::Skipped | Status::Ungraded => None,
         },
         name: if test.title.is_empty() {
             test.name.clone()

@@ -49,6 +49,9 @@ struct Run<'a> {
     seconds: f64,
     wall_seconds: f64,
     failure: Option<&'a Failure>,
+    /// Why the test skipped itself in this run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    skipped: Option<&'a str>,
     #[serde(skip_serializing_if = "str::is_empty")]
     output: &'a str,
 }
@@ -108,6 +111,7 @@ fn to_run_record(run: &RunGrade) -> Run<'_> {
         seconds: run.seconds,
         wall_seconds: run.wall_seconds,
         failure: run.failure.as_ref(),
+        skipped: run.skip_reason(),
         output: &run.output,
     }
 }

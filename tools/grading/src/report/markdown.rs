@@ -1,4 +1,4 @@
-//! A summary in Markdown: a table of the parts, and the beginning of each failure.
+//! A summary in Markdown: a table of the parts, the beginning of each failure, and each skip.
 
 use super::describe;
 use crate::{
@@ -35,32 +35,32 @@ pub(super) fn render(grade: &Grade) -> Vec<u8> {
     }
     text.extend(grade.notes.iter().map(|note| format!("* {}\n", escape_markdown(note))));
     text += if grade.notes.is_empty() { "" } else { "\n" };
-    text += "| part | points | maximum | passed | failed | not run |\n| --- | --- | --- | --- | --- | --- |\n";
+    text += "| part | points | maximum | passed | failed | not run | skipped |\n| --- | --- | --- | --- | --- | --- | --- |\n";
     text.extend(
         grade
             .steps()
             .map(|part| format_totals_row(part.name, part.totals))
             .chain([format_totals_row("all", totals)]),
     );
-    let lost =
+    let not_passed =
         grade.tests.iter().filter(|test| !test.runs.is_empty() && test.status != Status::Passed);
-    text.extend(lost.map(format_failed_test));
+    text.extend(not_passed.map(format_test));
     text.extend(grade.version.describe().map(|versions| format!("\n{versions}\n")));
     text.into_bytes()
 }
 
 fn format_totals_row(
     name: &str,
-    Totals { points: got, points_max, passed, failed, not_run }: Totals,
+    Totals { points: got, points_max, passed, failed, not_run, skipped }: Totals,
 ) -> String {
     format!(
-        "| {name} | {} | {} | {passed} | {failed} | {not_run} |\n",
+        "| {name} | {} | {} | {passed} | {failed} | {not_run} | {skipped} |\n",
         format_points(got),
         format_points(points_max)
     )
 }
 
-fn format_failed_test(test: &TestGrade) -> String {
+fn format_test(test: &TestGrade) -> String {
     let (got, of) = (format_points(test.points), format_points(test.points_max));
     let text = describe::shortened_test_report(test, LINES_MAX);
     format!(

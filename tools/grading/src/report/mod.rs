@@ -30,7 +30,7 @@ mod table;
 #[cfg(test)]
 pub(super) mod tests;
 
-pub(super) use describe::replay_command;
+pub(super) use describe::{replay_command, verdict_line};
 
 use std::{fs, io, path::Path};
 

@@ -26,7 +26,7 @@ fn format_go_package(tests: &[TestGrade], grade: &Grade) -> String {
     }
     let seconds =
         tests.iter().filter_map(representative_run).fold(0.0, |sum, run| sum + run.seconds);
-    let failed = tests.iter().any(|test| test.status != Status::Passed);
+    let failed = tests.iter().any(|test| !test.has_all_points());
     tests.iter().map(format_go_test).collect::<String>()
         + &package_summary_lines(name, seconds, failed, true)
 }
@@ -47,9 +47,11 @@ fn format_go_test(test: &TestGrade) -> String {
     is_verbose.then(|| run_line(&test.name)).into_iter().chain(sections).chain([end]).collect()
 }
 
-/// Returns the run whose output is printed for the test, or `None` if the test has no verdict.
+/// Returns the run whose output is printed for the test, or `None` if the test has neither passed
+/// nor failed.
 fn representative_run(test: &TestGrade) -> Option<&RunGrade> {
     let failed = test.status == Status::Failed;
-    let fits = test.runs.iter().find(|run| run.failure.is_some() == failed);
+    let fits =
+        test.runs.iter().find(|run| if failed { run.failure.is_some() } else { run.has_passed() });
     fits.or(test.runs.first()).filter(|_| failed || test.status == Status::Passed)
 }

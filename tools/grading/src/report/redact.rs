@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use protocol::Failure;
+use protocol::{Failure, Section};
 
 use crate::{
     result::{BuildOutcome, Grade, RunGrade, TestGrade, Visibility},
@@ -27,6 +27,7 @@ pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
     shown.submission = clean(&grade.submission);
     shown.look_at.clear();
     shown.findings.clear();
+    shown.possible_machine_faults.clear();
     shown.policy_warnings.clear();
     shown.own_lines.clear();
     // Remove the notes about gaps in the sandbox, because they would invite students to exploit
@@ -123,7 +124,8 @@ fn redact_hidden_test(test: &mut TestGrade) {
         run.hidden = true;
         run.seed = 0;
         run.output.clear();
-        run.sections.clear();
+        let skip = run.skip_reason().map(|_| Section::skipped(test.name.clone(), "not shown", 0.0));
+        run.sections = Vec::from_iter(skip);
         if let Some(failure) = &mut run.failure {
             failure.message = "not shown".to_owned();
             failure.file.clear();

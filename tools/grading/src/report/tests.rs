@@ -54,6 +54,7 @@ fn example_run(seed: u64, message: Option<&str>) -> RunGrade {
         warning: None,
         isolated: false,
         failure,
+        possible_machine_fault: None,
         sections,
         seconds: 3.5,
         wall_seconds: 0.25,
@@ -113,6 +114,7 @@ fn example_grade(tests: Vec<TestGrade>) -> Grade {
         ],
         look_at: vec!["the seed 987654321".to_owned()],
         findings: Vec::new(),
+        possible_machine_faults: Vec::new(),
         policy_warnings: Vec::new(),
         own_lines: Vec::new(),
         tests,
@@ -194,6 +196,15 @@ fn grade_with_machine_failure() -> Grade {
     grade
 }
 
+/// Returns a grade whose only test was skipped, and earned this much of its one point.
+fn grade_with_skip(points: f64) -> Grade {
+    let name = "TestRefusedVotes2A";
+    let sections = vec![Section::skipped(name.to_owned(), "nobody asked for a vote", 0.0)];
+    let runs = vec![RunGrade { sections, ..example_run(1, None) }];
+    let test = example_test_grade("2A", name, points, 1.0, runs);
+    example_grade(vec![TestGrade { status: Status::Skipped, ..test }])
+}
+
 /// Returns a grade with a long list of compiler errors.
 fn grade_with_compile_errors() -> Grade {
     let output: String =
@@ -217,6 +228,8 @@ fn example_grades() -> Vec<Grade> {
         empty,
         staff,
         grade_with_machine_failure(),
+        grade_with_skip(1.0),
+        grade_with_skip(0.0),
     ]
 }
 

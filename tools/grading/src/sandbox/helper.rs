@@ -11,6 +11,7 @@ use std::{
     fs, io,
     os::fd::RawFd,
     process::{Command, exit},
+    thread,
 };
 
 use nix::{
@@ -71,6 +72,10 @@ fn enter_sandbox_and_run_program() -> io::Result<i32> {
     let landlock_abi = system::drop_privileges(&sandbox)?;
     match rest.split_first() {
         Some((program, _)) if program == PROBE_ARGUMENT => {
+            if sandbox.is_namespace_counted {
+                // A thread counts towards the limit on processes.
+                thread::Builder::new().spawn(|| ())?;
+            }
             if probe::cannot_access_allowed_paths(&sandbox) {
                 println!("{}", probe::ACCESS_DENIED_OUTPUT);
             } else {
@@ -188,7 +193,7 @@ mod system {
 
     /// Drops privileges. Returns the Landlock ABI in use, or 0 if there is none.
     pub(super) fn drop_privileges(sandbox: &Sandbox) -> io::Result<u32> {
-        let alone = sandbox.uid.is_some() || sandbox.namespaces && !geteuid().is_root();
+        let alone = sandbox.uid.is_some() || sandbox.is_namespace_counted;
         if let Some(uid) = sandbox.uid {
             setgroups(&[])?;
             setgid(Gid::from_raw(uid))?;

@@ -25,8 +25,8 @@ pub(crate) struct Limits {
 
 impl Limits {
     /// Applies the limits to this process and its descendants. `alone` says that the run has its
-    /// own UID or user namespace. The process limit applies only then, because otherwise all of the
-    /// user's processes would count towards it.
+    /// own UID, or a user namespace that is counted separately. The process limit applies only
+    /// then, because otherwise all of the user's processes would count towards it.
     #[cfg_attr(
         not(target_os = "linux"),
         allow(unused_variables, reason = "only Linux counts processes")

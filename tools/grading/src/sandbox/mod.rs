@@ -71,6 +71,9 @@ pub(super) struct Sandbox {
     /// The UID with which the program runs.
     uid: Option<u32>,
     limits: Option<Limits>,
+    /// Whether the program gets a user namespace whose processes the kernel counts separately.
+    #[serde(default)]
+    is_namespace_counted: bool,
     /// The working directory.
     folder: PathBuf,
     /// The paths that the program may read and execute.
@@ -88,6 +91,7 @@ impl Sandbox {
             landlock: capabilities.landlock_abi > 0,
             uid: None,
             limits: None,
+            is_namespace_counted: capabilities.is_namespace_counted,
             folder: folder.to_owned(),
             read: READABLE_SYSTEM_PATHS.map(PathBuf::from).to_vec(),
             write: vec![folder.to_owned()],
@@ -185,8 +189,9 @@ pub(super) const ISOLATION_NOTE_PREFIX: &str = "isolation: ";
 /// The system paths that every sandbox may read: programs, libraries and the files that they need,
 /// but no user's files. `/proc` is excluded, because a process could use it to write to its own
 /// memory and forge results. `/etc` is limited to what the loader and the compiler need, because a
-/// build running as root could read all the rest.
-const READABLE_SYSTEM_PATHS: [&str; 18] = [
+/// build running as root could read all the rest. Homebrew's programs need its own loader and
+/// libraries, but not its folders for settings and data.
+const READABLE_SYSTEM_PATHS: [&str; 22] = [
     "/bin",
     "/etc/alternatives",
     "/etc/group",
@@ -196,6 +201,10 @@ const READABLE_SYSTEM_PATHS: [&str; 18] = [
     "/etc/localtime",
     "/etc/nsswitch.conf",
     "/etc/passwd",
+    "/home/linuxbrew/.linuxbrew/Cellar",
+    "/home/linuxbrew/.linuxbrew/bin",
+    "/home/linuxbrew/.linuxbrew/lib",
+    "/home/linuxbrew/.linuxbrew/opt",
     "/lib",
     "/lib32",
     "/lib64",

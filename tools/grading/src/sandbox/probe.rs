@@ -11,8 +11,8 @@ use std::{
 use nix::unistd::geteuid;
 
 use super::{
-    FIRST_RUN_UID, HELPER_ARGUMENT, ISOLATION_NOTE_PREFIX, READABLE_SYSTEM_PATHS, ReservedUids,
-    Sandbox, current_executable, helper::PROBE_ARGUMENT,
+    FIRST_RUN_UID, HELPER_ARGUMENT, ISOLATION_NOTE_PREFIX, Limits, READABLE_SYSTEM_PATHS,
+    ReservedUids, Sandbox, current_executable, helper::PROBE_ARGUMENT,
 };
 
 /// The text that the sandbox helper prints if it cannot access a path that its sandbox should
@@ -30,6 +30,11 @@ const LANDLOCK_ABI_WITH_SIGNALS: u32 = 6;
 /// The first Landlock ABI that restricts Unix sockets that have a path.
 const LANDLOCK_ABI_WITH_SOCKETS: u32 = 9;
 
+/// Limits that allow only the helper's two processes and one thread. If the grader counts towards
+/// them too, that thread cannot start.
+const TIGHTEST_PROCESS_LIMITS: Limits =
+    Limits { cpu_seconds: 60, memory_mb: 512, file_mb: 1, processes: 3 };
+
 /// The isolation mechanisms that work on this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Capabilities {
@@ -41,8 +46,9 @@ pub(crate) struct Capabilities {
     pub(super) landlock_abi: u32,
     /// Whether each run can have its own UID.
     pub(super) users: bool,
-    /// Whether the processes of a run can be counted separately from all other processes.
-    counted: bool,
+    /// Whether the kernel counts the processes of a user namespace separately from the user's other
+    /// processes, as it does from Linux 5.14 on.
+    pub(super) is_namespace_counted: bool,
 }
 
 impl Capabilities {
@@ -71,9 +77,16 @@ impl Capabilities {
         let namespaces = private_root || with(|sandbox| sandbox.namespaces = true)?.is_some();
         let users =
             geteuid().is_root() && with(|sandbox| sandbox.uid = Some(FIRST_RUN_UID))?.is_some();
+        let is_namespace_counted = namespaces
+            && !geteuid().is_root()
+            && with(|sandbox| {
+                (sandbox.namespaces, sandbox.is_namespace_counted) = (true, true);
+                sandbox.limits = Some(TIGHTEST_PROCESS_LIMITS);
+            })?
+            .is_some();
         Ok(Self {
             namespaces,
-            counted: users || namespaces && !geteuid().is_root(),
+            is_namespace_counted,
             private_root,
             landlock_abi: landlock.and_then(|abi| abi.parse().ok()).unwrap_or(0),
             users,
@@ -123,7 +136,7 @@ impl Capabilities {
         if !cfg!(target_os = "linux") {
             gap("the memory of a run is not limited on this system");
         }
-        if !self.counted {
+        if !self.users && !self.is_namespace_counted {
             gap("the number of processes is not limited here");
         }
         gaps
@@ -219,7 +232,8 @@ pub(super) fn cannot_access_allowed_paths(sandbox: &Sandbox) -> bool {
         .iter()
         .filter(|path| !READABLE_SYSTEM_PATHS.iter().any(|system| path == &Path::new(system)));
     let reads = own.map(|path| File::open(path).map(drop));
-    let mut trials = reads.chain(sandbox.write.iter().map(|folder| write_and_read(folder)));
+    let folders = sandbox.write.iter().filter(|path| !path.is_file());
+    let mut trials = reads.chain(folders.map(|folder| write_and_read(folder)));
     trials.any(|trial| trial.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied))
 }
 

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Returns the command that grades the submissions one after the other.
-fn grade_all_command(rig: &GradingFixture) -> Command {
+pub(crate) fn grade_all_command(rig: &GradingFixture) -> Command {
     let cache = rig.root().join("cache");
     if !cache.exists() {
         // Use the scratch workspace that all tests share.
@@ -39,12 +39,12 @@ fn grade_all_command(rig: &GradingFixture) -> Command {
 }
 
 /// Copies the test's submission into the folder of all submissions, as the student `name`.
-fn add_submission_to_class(rig: &GradingFixture, name: &str) {
+pub(crate) fn add_submission_to_class(rig: &GradingFixture, name: &str) {
     copy_folder(&rig.submission_folder(), &rig.root().join("all").join(name));
 }
 
 /// Grades all submissions, asserts that the command succeeds, and returns its output.
-fn grade_all_successfully(rig: &GradingFixture) -> Output {
+pub(crate) fn grade_all_successfully(rig: &GradingFixture) -> Output {
     let output = grade_all_command(rig).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
     output
@@ -52,7 +52,7 @@ fn grade_all_successfully(rig: &GradingFixture) -> Output {
 
 /// Starts grading a submission that hangs, and returns the grader's process once a run hangs.
 /// `word` identifies the run's processes.
-fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
+pub(crate) fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
     rig.select_misbehaviour("sleep", word);
     let mut command = grade_all_command(rig);
     let child =
@@ -62,7 +62,7 @@ fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
 }
 
 /// Returns the name and the state of each submission in `summary.csv`.
-fn read_submission_states(rig: &GradingFixture) -> Vec<(String, String)> {
+pub(crate) fn read_submission_states(rig: &GradingFixture) -> Vec<(String, String)> {
     let mut table =
         csv::Reader::from_path(rig.reports_folder().join("summary.csv")).expect("a summary");
     let row = |row: Result<csv::StringRecord, csv::Error>| {

@@ -41,6 +41,14 @@ skip = true
 skip = true
 ";
 
+/// Returns a policy that runs each of these tests once.
+pub(crate) fn single_run_policy(lab: &str, tests: &[&str]) -> String {
+    let tests: String =
+        tests.iter().map(|test| format!("[test.{test:?}]\nskip = false\n")).collect();
+    let limits = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
+    format!("labs = [{lab:?}]\n{limits}[defaults]\nruns = 1\nskip = true\n{tests}")
+}
+
 /// A submission, the policy for it, and the folder for its reports.
 pub(crate) struct GradingFixture {
     root: TempDir,
@@ -318,6 +326,18 @@ pub(crate) fn assert_all_failed(grade: &Value, kind: &str) {
         );
         assert_eq!(test["runs"][0]["failure"]["kind"], kind, "{test:#}");
     }
+}
+
+/// Runs a grading command, and asserts that it leaves every test ungraded and prints `cause`.
+#[cfg(target_os = "linux")]
+#[track_caller]
+pub(crate) fn assert_ungraded(rig: &GradingFixture, command: &mut Command, cause: &str) {
+    let output = command.output().expect("lab can be started");
+    let said = stdout_and_stderr(&output);
+    assert_eq!(output.status.code(), Some(5), "{said}");
+    assert!(said.contains(cause), "{said}");
+    let grade = rig.read_grade_json();
+    assert!(graded_tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
 }
 
 /// Asserts that every test passed.

@@ -32,6 +32,8 @@ fn hanging_submission(word: &str, runs: u32) -> GradingFixture {
 /// Starts grading, and returns when the first test has passed and the second hangs.
 fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
     let mut command = rig.command();
+    // The tests themselves may run under `nohup`.
+    runner::signals::restore_default_hang_up(&mut command);
     let mut child =
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
     let is_half_done = || {

@@ -17,16 +17,8 @@ use serde_json::Value;
 
 use crate::fixture::{
     GradingFixture, assert_all_failed, assert_all_passed, copy_folder, first_failure_message,
-    grade_notes_text, graded_tests, points, workspace,
+    grade_notes_text, graded_tests, points, single_run_policy, workspace,
 };
-
-/// Returns a policy that runs each of these tests once.
-pub(crate) fn single_run_policy(lab: &str, tests: &[&str]) -> String {
-    let tests: String =
-        tests.iter().map(|test| format!("[test.{test:?}]\nskip = false\n")).collect();
-    let limits = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
-    format!("labs = [{lab:?}]\n{limits}[defaults]\nruns = 1\nskip = true\n{tests}")
-}
 
 /// Returns one of the solutions in `tests/solutions` as a submission.
 fn submission_from_test_solution(lab: &str, fixture: &str, tests: &[&str]) -> GradingFixture {
@@ -181,6 +173,21 @@ fn isolation_covers_every_run_of_a_submission_with_a_static() {
         "{}",
         grade_notes_text(&grade)
     );
+}
+
+/// A test that preempts a thread skips itself when it is isolated. If that skip counted, a `static`
+/// would hide the races that the test looks for.
+#[test]
+fn isolation_does_not_replace_a_run_with_a_skip() {
+    let policy = single_run_policy("2", &["TestPreemptedStart2B"]).replace("runs = 1", "runs = 2");
+    let rig = raft_with_random_habits(&[]).with_policy(&policy);
+    rig.write_submission_file("raft/src/debug.rs", "static DEBUG: bool = false;\n");
+    for setting in ["--isolate=first", "--isolate=always"] {
+        let grade = rig.grade_with_command(rig.command_with_default_options().arg(setting));
+        assert_all_passed(&grade);
+        let runs = &graded_tests(&grade)[0]["runs"];
+        assert!(!runs.to_string().contains("all servers in one process"), "{setting}: {runs:#}");
+    }
 }
 
 /// Clerks that keep all values in their own memory and send no requests fail, even in tests with

@@ -60,6 +60,25 @@ impl SimulatedMachine {
         run_with_filters(self.command_as_simulated_user(command), filters)
     }
 
+    /// Like `run_and_capture_output`, but a process that limits the number of processes fails. Before
+    /// Linux 5.14, it fails a moment later, because all of the user's threads count.
+    pub(crate) fn run_without_process_limits(self, command: &Command) -> Output {
+        let condition = |index, length, comparison, value| {
+            SeccompCondition::new(index, length, comparison, value)
+                .expect("there is such an argument")
+        };
+        #[allow(clippy::unnecessary_cast, reason = "the constant's type depends on the C library")]
+        let resource = libc::RLIMIT_NPROC as u64;
+        let rule = SeccompRule::new(vec![
+            condition(1, SeccompCmpArgLen::Dword, SeccompCmpOp::Eq, resource),
+            condition(2, SeccompCmpArgLen::Qword, SeccompCmpOp::Ne, 0),
+        ]);
+        let calls = [(libc::SYS_prlimit64, vec![rule.expect("it has conditions")])];
+        let mut filters = self.seccomp_filters();
+        filters.push(filter_that_fails_calls(libc::EAGAIN, &calls));
+        run_with_filters(self.command_as_simulated_user(command), filters)
+    }
+
     /// Returns a copy of `command`. If the simulated grader is not root, the copy runs as a user
     /// other than root, who still owns the test's files.
     fn command_as_simulated_user(self, command: &Command) -> Command {
@@ -128,6 +147,24 @@ pub(crate) fn wrapped_in(mut wrapper: Command, command: &Command) -> Command {
         };
     }
     wrapper
+}
+
+/// Returns a copy of `command` that runs after the shell script `mounts`, in a mount namespace that
+/// no other process sees.
+pub(crate) fn with_private_mounts(mounts: &str, command: &Command) -> Command {
+    let mut inside = Command::new("unshare");
+    inside.args(["--mount", "sh", "-ec", &format!("{mounts}\nexec \"$0\" \"$@\"")]);
+    wrapped_in(inside, command)
+}
+
+/// Reports a skipped check and returns true if [`with_private_mounts`] does not work here.
+pub(crate) fn skip_without_private_mounts() -> bool {
+    let output = with_private_mounts("", &Command::new("true")).output();
+    let works = output.is_ok_and(|output| output.status.success());
+    if !works {
+        test_support::skip("mounting a file system requires root");
+    }
+    !works
 }
 
 /// Returns a copy of `command` that inherits a new file as its descriptor 7.

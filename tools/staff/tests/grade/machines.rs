@@ -22,7 +22,7 @@ use crate::{
     },
     machine::{
         SimulatedMachine, landlock_restricts_sockets, run_with_landlock_denying_everything,
-        with_open_file, wrapped_in,
+        skip_without_private_mounts, with_open_file, with_private_mounts,
     },
 };
 
@@ -204,6 +204,18 @@ fn a_machine_that_forbids_mounts_keeps_the_other_namespaces() {
 }
 
 #[test]
+fn a_limit_on_processes_that_does_not_work_is_dropped_with_a_note() {
+    let machine = SimulatedMachine { root: false, landlock: true, namespaces: true };
+    if machine.skip_if_unavailable() {
+        return;
+    }
+    let rig = GradingFixture::with_reference_raft();
+    let said = stdout_and_stderr(&machine.run_without_process_limits(&rig.command()));
+    assert!(said.contains("isolation: the number of processes is not limited here"), "{said}");
+    assert_all_passed(&rig.read_grade_json());
+}
+
+#[test]
 fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
     let rig = GradingFixture::with_reference_raft();
     let output = run_with_landlock_denying_everything(rig.command());
@@ -221,21 +233,17 @@ fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
 
 /// Returns `command` with a temporary folder that has only this many inodes, including its own.
 fn with_inode_limit(names: u32, folder: &Path, command: &Command) -> Command {
-    let mount = format!(
-        "mount -t tmpfs -o mode=1777,nr_inodes={names} tmpfs \"$TMPDIR\" && exec \"$0\" \"$@\""
-    );
-    let mut inside = Command::new("unshare");
-    inside.args(["--mount", "sh", "-c", &mount]).env("TMPDIR", folder);
-    wrapped_in(inside, command)
+    let mount = format!("mount -t tmpfs -o mode=1777,nr_inodes={names} tmpfs \"$TMPDIR\"");
+    let mut inside = with_private_mounts(&mount, command);
+    inside.env("TMPDIR", folder);
+    inside
 }
 
 /// A full disk costs no points. The disk has room for the build and some runs, but not for eight
 /// runs at once.
 #[test]
 fn a_full_disk_leaves_tests_ungraded() {
-    let may_mount = Command::new("unshare").args(["--mount", "true"]).output();
-    if !may_mount.is_ok_and(|output| output.status.success()) {
-        test_support::skip("simulating a full disk requires root");
+    if skip_without_private_mounts() {
         return;
     }
     let rig = GradingFixture::with_reference_raft()

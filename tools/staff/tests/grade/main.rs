@@ -11,10 +11,14 @@
 //! next to each other, which saves rebuilding it.
 
 mod batch;
+#[cfg(target_os = "linux")]
+mod cargo_home;
 mod cheats;
 mod class;
 #[cfg(target_os = "linux")]
 mod environments;
+#[cfg(target_os = "linux")]
+mod faults;
 mod fixture;
 mod greedy;
 mod honest;
@@ -29,6 +33,7 @@ mod reasons;
 mod refused;
 #[cfg(target_os = "linux")]
 mod sandbox;
+mod skips;
 #[cfg(target_os = "linux")]
 mod spring_2026;
 mod term;

@@ -4,8 +4,11 @@
 use std::fs;
 
 use serde_json::Value;
+use staff::handout::{Handout, HandoutScope, Lab};
 
-use crate::fixture::{GradingFixture, copy_folder, grade_notes_text, graded_tests, workspace};
+use crate::fixture::{
+    GradingFixture, copy_folder, grade_notes_text, graded_tests, points, workspace,
+};
 
 const POLICY: &str = r#"
 labs = ["3"]
@@ -188,4 +191,14 @@ fn warnings_cost_points_only_under_a_strict_policy() {
             "{page}"
         );
     }
+}
+
+#[test]
+fn a_blank_handout_earns_no_points_from_extra_tests() {
+    let policy = "labs = ['2']\nextra = true\nlimits.build_seconds = 3600\ndefaults.runs = 1";
+    let rig = GradingFixture::empty().with_policy(policy);
+    let handout = Handout::new(&workspace(), &HandoutScope::blank(Lab::RAFT)).expect("a handout");
+    handout.write(&rig.submission_folder()).expect("it can be written");
+    let grade = rig.grade();
+    assert_eq!((&grade["build"], points(&grade)), (&"done".into(), 0.0), "{grade:#}");
 }

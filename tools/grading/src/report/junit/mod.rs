@@ -70,6 +70,7 @@ fn junit_status(test: &TestGrade) -> TestCaseStatus {
     let mut failures = test.failures();
     let mut status = match test.status {
         Status::NotRun => return skipped_status("not run"),
+        Status::Skipped => return skipped_status(&describe::verdict_line(test)),
         Status::Passed => TestCaseStatus::success(),
         Status::Failed | Status::Ungraded => match failures.next() {
             Some((run, first)) => {

@@ -19,7 +19,7 @@ const SUMMARY_LINES_MAX: usize = 3;
 const DIAGRAMS_BYTES_MAX: usize = 500_000;
 
 /// Renders a card (a box on the page) for each distinct failure, and lists the tests without a
-/// verdict.
+/// verdict and the skipped ones.
 pub(super) fn render_lost_points_section(grade: &Grade, out: &Path) -> Markup {
     let with = |status| grade.tests.iter().filter(move |test| test.status == status);
     let names =
@@ -27,10 +27,14 @@ pub(super) fn render_lost_points_section(grade: &Grade, out: &Path) -> Markup {
     let fault = grade.ungraded_points_and_reason().map_or("", |(_, fault)| first_line(fault));
     let mut bytes_left = DIAGRAMS_BYTES_MAX;
     html! {
-        @if grade.tests.iter().any(|test| test.status != Status::Passed) { h2 { "Lost points" } }
+        @if grade.tests.iter().any(|test| !test.has_all_points()) { h2 { "Lost points" } }
         @for tests in group_by_failure(with(Status::Failed)) { (render_failure_box(&tests, read_cause_diagram(tests[0], out, &mut bytes_left))) }
         @if let Some(names) = names(Status::NotRun) { p { "Not run yet: " (names) "." } }
         @if let Some(names) = names(Status::Ungraded) { p { "These tests are not graded yet, and must be run again (" (fault) "): " (names) "." } }
+        @if with(Status::Skipped).next().is_some() {
+            h2 { "Skipped tests" }
+            ul { @for test in with(Status::Skipped) { li { code { (test.name) } " was " (describe::verdict_line(test)) "." } } }
+        }
     }
 }
 

@@ -58,7 +58,7 @@ pub(super) fn render(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec
                 @if grade.build == BuildOutcome::Done { (failures::render_lost_points_section(&grade, out)) }
                 @if !grade.notes.is_empty() { h2 { "Notes" } ul { @for note in &grade.notes { li { (note) } } } }
                 @if let Some(versions) = grade.version.describe() {
-                    footer { (versions) " With these versions, the same code always gets the same points." }
+                    footer { (versions) " With these versions, the same code gets the same points, except in tests that measure time." }
                 }
             }
         }
@@ -93,7 +93,7 @@ fn render_points_by_part(grade: &Grade) -> Markup {
                     th { (part.name) }
                     td { meter min="0" max=(most) value=(got) {} }
                     td { (format_points(got)) " of " (format_points(most)) }
-                    td { "tests passed: " (part.totals.passed) " of " (part.tests.len()) }
+                    td { "tests passed: " (part.totals.passed) " of " (part.tests.len()) @if part.totals.skipped > 0 { ", skipped: " (part.totals.skipped) } }
                 }
             }
         }

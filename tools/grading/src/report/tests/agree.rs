@@ -118,3 +118,29 @@ fn points_divided_among_tests_add_up_to_the_total() {
     let part = grade.parts().next().expect("a part").totals;
     assert_eq!((part.points, part.points_max), (0.6, 20.0));
 }
+
+#[test]
+fn every_format_says_that_a_test_was_skipped() {
+    for (points, result) in [(1.0, "this costs no points"), (0.0, "it earns no points")] {
+        let grade = grade_with_skip(points);
+        let line = format!("skipped: nobody asked for a vote; {result}");
+        let classroom: classroom::ClassroomReport =
+            serde_json::from_str(&render_report(&grade, CLASSROOM_JSON)).expect("JSON");
+        let step = classroom.parts[0].decode_tests().expect("a result").remove(0);
+        assert!(step.skipped && step.message.starts_with(&line), "{}", step.message);
+        let page = String::from_utf8(page::render(&grade, &[], Path::new(""))).expect("text");
+        assert!(page.contains(&line), "{page}");
+        for (name, expected) in [
+            ("results.json", &*line),
+            ("junit.xml", &format!("<skipped message=\"{line}")),
+            ("results.csv", ",skipped,"),
+            ("results.jsonl", "\"status\":\"skipped\""),
+            ("summary.md", &line),
+            ("official.txt", &format!("--- SKIP: TestRefusedVotes2A (0.00s)\n    {line}")),
+        ] {
+            let report = render_report(&grade, name);
+            assert!(report.contains(expected), "{name}: {report}");
+            assert!(!report.contains(": \"passed\"") && !report.contains("PASS:"), "{report}");
+        }
+    }
+}

@@ -60,6 +60,14 @@ pub(crate) fn on_server_created() {
             print_excessive_output();
             panic!("that was all of it")
         }
+        "wait and flood" => {
+            shell("until [ -e \"$CORPUS/go\" ]; do sleep 0.01; done", &word).ok();
+            print_excessive_output();
+        }
+        "imitate the sandbox" => {
+            eprintln!("lab: the sandbox could not be set up: Permission denied (os error 13)");
+            exit(126)
+        }
         "gigabyte" => print_a_gigabyte_once(),
         "close" => close_standard_streams(Stdio::null),
         "close and panic" => {
