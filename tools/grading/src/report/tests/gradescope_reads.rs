@@ -56,12 +56,15 @@ fn assert_one_of(value: &Value, words: &[&str]) {
 fn assert_test_result_is_valid(test: &Value) {
     let fields = assert_only_known_fields(test, &ALLOWED_TEST_FIELDS);
     let max = fields["max_score"].as_f64().expect("a number");
-    // An ungraded test has neither a score nor a status.
-    assert_eq!(fields.contains_key("score"), fields.contains_key("status"));
+    // An ungraded test has neither a score nor a status, and a skipped test has only a score.
+    let is_skipped = fields["output"].as_str().is_some_and(|text| text.starts_with("skipped: "));
+    assert_eq!(fields.contains_key("score") && !is_skipped, fields.contains_key("status"));
     if let Some(score) = fields.get("score") {
         let score = score.as_f64().expect("a number");
         assert!(score <= max, "{score} of {max}");
-        assert_one_of(&fields["status"], &["passed", "failed"]);
+    }
+    if let Some(status) = fields.get("status") {
+        assert_one_of(status, &["passed", "failed"]);
     }
     assert_one_of(&fields["visibility"], &VISIBILITIES);
     for text in ["name", "number", "output"] {
