@@ -68,6 +68,10 @@ pub struct Options {
 /// # Errors
 /// Fails if the job cannot start, or if a worker reports that a task cannot be done. No results are
 /// left in that case.
+///
+/// # Cancel safety
+/// Dropping the future abandons the job, and may leave its files behind. Connected workers are served
+/// until the runtime ends, so end it before you run another job in the same directory.
 pub async fn run(options: Options) -> Result<Summary> {
     let interruption = Interruption::expected();
     let _lock = workplace::lock_directory()?;

@@ -58,6 +58,10 @@ pub struct Options {
 ///
 /// # Errors
 /// If there is no coordinator, or the job has failed.
+///
+/// # Cancel safety
+/// If the future is dropped, a running task may still write its files, but is not reported. The
+/// coordinator gives it to another worker.
 pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
     run_with_app_name(None, app, options).await
 }
@@ -68,6 +72,9 @@ pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
 /// # Errors
 /// Fails like [`run`], and also if the job runs another application. The job then continues without
 /// this worker.
+///
+/// # Cancel safety
+/// The same as for [`run`].
 pub async fn run_named(name: &str, app: Box<dyn Application>, options: Options) -> Result<()> {
     run_with_app_name(Some(name.to_owned()), app, options).await
 }
@@ -203,6 +210,9 @@ impl JobFinder {
 ///
 /// # Errors
 /// Fails if there is no coordinator at `address`.
+///
+/// # Cancel safety
+/// The future can be dropped at any time.
 pub async fn client(address: &Address) -> io::Result<CoordinatorClient> {
     connect(address).await.map(client_on_connection)
 }
