@@ -324,7 +324,7 @@ async fn report_beside_waiting_worker(mut job: SmallJob, function: Function) {
     job.request_pause(function);
     job.resume(slow);
     job.tell(
-        "Worker 2 was started, and had to wait. Worker 1 was then resumed to report its task.",
+        "Worker 2 was started, but no task was left. Worker 1 was resumed to report its task.",
     );
     let has_changed = |job: &SmallJob| {
         job.has_paused_in(function)
@@ -372,7 +372,7 @@ async fn leave_second_worker_idle(mut job: SmallJob, function: Function) {
     let slow = job.start_paused_worker(function).await;
     let start = job.rig.sim.now();
     job.start_worker();
-    job.tell("Worker 2 was started, and had to wait for that task.");
+    job.tell("Worker 2 was started, and should have waited for that task.");
     job.wait_until_idle().await;
     skip_if_task_may_have_timed_out(&job.rig.sim, start);
     let has_stopped = job.wait_until(WATCH_TIME, SmallJob::has_stopped).await;
