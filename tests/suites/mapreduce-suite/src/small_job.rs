@@ -178,6 +178,13 @@ impl SmallJob {
         Self { workers, ..Self::start_coordinator(rig, &files, Timeout::Usual, app, correct).await }
     }
 
+    /// Starts a word count of one word, in a folder in which one worker has already run and exited.
+    pub(super) async fn start_after_one_worker(rig: JobHarness) -> Self {
+        let (files, correct) = (write_texts(&rig, &["word"]), vec!["word 1".to_owned()]);
+        let job = Self::start_coordinator(rig, &files, Timeout::Usual, "wc", correct).await;
+        Self { workers: vec![WorkerState::Killed], ..job }
+    }
+
     /// Starts the coordinator, and waits until it listens.
     async fn start_coordinator(
         rig: JobHarness,

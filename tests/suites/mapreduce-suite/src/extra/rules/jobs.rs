@@ -204,7 +204,7 @@ async fn last_reduce(sim: Sim) {
 }
 
 /// Goal: a worker that finds no coordinator exits, with any status.
-/// Method: a worker is started in an empty folder.
+/// Method: a worker is started in an empty folder. Afterwards, another one completes a job.
 /// Error: the worker repeats a failed call for ever.
 async fn no_coordinator(sim: Sim) {
     let rig = JobHarness::without_books(&sim, "no coordinator").ignoring_worker_panics();
@@ -215,7 +215,11 @@ async fn no_coordinator(sim: Sim) {
         status.is_some(),
         format!("A worker was started without a coordinator. It still ran {seconds} s later."),
     );
-    rig.report_passed();
+    // A worker that does nothing exits too, so it must also be able to complete a job.
+    let mut job = SmallJob::start_after_one_worker(rig).await;
+    job.start_worker();
+    job.check_completion().await;
+    job.pass();
 }
 
 /// Goal: a job completes if files, map outputs or partitions are empty.
