@@ -91,7 +91,10 @@ fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     workspace.compile(&scope);
     milestones::check_blank_lab(workspace, lab);
     let failed = results::run_tests_and_check_results(workspace, &scope);
-    assert_contains_all(&run_make(workspace, 0, &["progress"]), &["FAILED", "SEED="]);
+    let progress = run_make(workspace, 0, &["progress"]);
+    assert_contains_all(&progress, &["FAILED", "TEST="]);
+    // Only a simulated run can be replayed from its seed.
+    assert_eq!(progress.contains("SEED="), lab.course_table_entry().simulated, "{progress}");
     if lab.course_table_entry().simulated {
         let test = format!("TEST={}", failed["test"].as_str().expect("a run has a test"));
         check_watch(workspace, scope.steps()[0].name, &test);
