@@ -126,7 +126,7 @@ fn describe_failure_kind(failure: &Failure) -> String {
             "the test framework has a bug, or the code under test does something that the framework cannot control"
         }
         FailureKind::Machine => {
-            "the machine lacks a resource that every run needs, so this is not a verdict on your code"
+            "the run could not start or lacked a resource, so this is not a verdict on your code"
         }
     };
     format!("{} ({meaning})", failure_kind_name(failure.kind))

@@ -3,6 +3,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt};
 
+use protocol::{JsonLine, RUN_ARGUMENT, RunMessage};
 use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// The name of a quick extra test of part 2A.
@@ -56,7 +57,12 @@ fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, Stri
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let suite = folder.path().join("raft-suite");
     let real = test_support::build_programs_once().join("raft-suite");
-    let script = format!("#!/bin/sh\n'{}' \"$@\" | sed{edits}\n", real.display());
+    // Without a first heartbeat, a run that cannot start would count as a fault of the machine.
+    let heartbeat = output_to_string(&RunMessage::Alive.to_line());
+    let script = format!(
+        "#!/bin/sh\n[ \"$1\" != {RUN_ARGUMENT} ] || printf %s '{heartbeat}' >&0\n'{}' \"$@\" | sed{edits}\n",
+        real.display()
+    );
     fs::write(&suite, script).expect("it can be written");
     fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
     let lab = LabRunner::new();
