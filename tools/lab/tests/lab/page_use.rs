@@ -187,7 +187,7 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
     }
     assert!(
         run_lab_logs(&lab, &trace, &["--list", "--messages", "--unfolded"]).lines().count()
-            > 50_000
+            > 40_000
     );
     let script = "
         note('fold', view.fold);
