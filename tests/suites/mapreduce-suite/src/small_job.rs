@@ -178,10 +178,12 @@ impl SmallJob {
         Self { workers, ..Self::start_coordinator(rig, &files, Timeout::Usual, app, correct).await }
     }
 
-    /// Starts a word count of one word, in a folder in which one worker has already run and exited.
+    /// Like [`SmallJob::start`], for one file, in a folder in which a worker has run and exited.
     pub(super) async fn start_after_one_worker(rig: JobHarness) -> Self {
-        let (files, correct) = (write_texts(&rig, &["word"]), vec!["word 1".to_owned()]);
-        let job = Self::start_coordinator(rig, &files, Timeout::Usual, "wc", correct).await;
+        skip_without_app(&rig, PAUSING_APP).await;
+        let files = write_texts(&rig, &texts(1));
+        let job =
+            Self::start_coordinator(rig, &files, Timeout::Usual, PAUSING_APP, Vec::new()).await;
         Self { workers: vec![WorkerState::Killed], ..job }
     }
 

@@ -204,7 +204,7 @@ async fn last_reduce(sim: Sim) {
 }
 
 /// Goal: a worker that finds no coordinator exits, with any status.
-/// Method: a worker is started in an empty folder. Afterwards, another one completes a job.
+/// Method: a worker is started in an empty folder. Afterwards, another one gets a task.
 /// Error: the worker repeats a failed call for ever.
 async fn no_coordinator(sim: Sim) {
     let rig = JobHarness::without_books(&sim, "no coordinator").ignoring_worker_panics();
@@ -215,10 +215,9 @@ async fn no_coordinator(sim: Sim) {
         status.is_some(),
         format!("A worker was started without a coordinator. It still ran {seconds} s later."),
     );
-    // A worker that does nothing exits too, so it must also be able to complete a job.
+    // A worker that does nothing exits too, so it must also call `map` if it has a coordinator.
     let mut job = SmallJob::start_after_one_worker(rig).await;
-    job.start_worker();
-    job.check_completion().await;
+    job.start_paused_worker(Map).await;
     job.pass();
 }
 
