@@ -140,7 +140,9 @@ fn find_mutex(
                 if let FutexCall::Wait { address, expected: CONTENDED } = call
                     && !ignored.iter().flatten().any(|mutex| mutex.is_at(address))
                 {
-                    found.set(Some(ForeignMutex::from_address(address)));
+                    // SAFETY: `locks` owns the mutex, and the `Preempter` keeps it with the handle.
+                    #[allow(unsafe_code, reason = "the mutex is known only by its address")]
+                    found.set(Some(unsafe { ForeignMutex::from_address(address) }));
                 }
             });
             locks();

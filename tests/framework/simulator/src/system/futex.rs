@@ -65,9 +65,12 @@ impl Drop for ObserverGuard {
 pub(crate) struct ForeignMutex(usize);
 
 impl ForeignMutex {
-    /// Creates a handle to the mutex at `address`. The address must come from a [`FutexCall::Wait`]
-    /// that expected [`CONTENDED`], and the caller must keep the mutex's owner alive.
-    pub(crate) fn from_address(address: usize) -> Self {
+    /// Creates a handle to the mutex at `address`.
+    ///
+    /// # Safety
+    /// The address must come from a [`FutexCall::Wait`]. The mutex's owner must stay alive as long
+    /// as [`ForeignMutex::try_lock`] is called on the handle, or one of its guards exists.
+    pub(crate) unsafe fn from_address(address: usize) -> Self {
         Self(address)
     }
 
