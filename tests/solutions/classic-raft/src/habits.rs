@@ -49,16 +49,19 @@ const NAMES: [(&str, Habit); 11] = [
 /// Returns the habits that `HABITS` selects for a new server.
 pub(crate) fn from_environment() -> Vec<Habit> {
     let setting = std::env::var("HABITS").unwrap_or_default();
-    let excluded = setting.strip_prefix("random-except-");
+    let excluded = setting.strip_prefix("random-except-").map(habit_named);
     if setting == "random" || excluded.is_some() {
         let works_here =
             |habit: &Habit| cfg!(target_os = "linux") || *habit != Habit::StandardClocks;
-        let all = NAMES.into_iter().filter(|it| Some(it.0) != excluded).map(|(_, habit)| habit);
+        let all = NAMES.into_iter().map(|(_, habit)| habit).filter(|it| Some(*it) != excluded);
         return all.filter(works_here).filter(|_| rand::random()).collect();
     }
-    let parse = |name: &str| match NAMES.iter().find(|(known, _)| *known == name) {
+    setting.split_terminator(',').map(habit_named).collect()
+}
+
+fn habit_named(name: &str) -> Habit {
+    match NAMES.iter().find(|(known, _)| *known == name) {
         Some((_, habit)) => *habit,
         None => panic!("HABITS: `{name}` is not one of {:?}", NAMES.map(|(name, _)| name)),
-    };
-    setting.split_terminator(',').map(parse).collect()
+    }
 }
