@@ -3,13 +3,17 @@
 use std::{collections::BTreeSet, fs, path::Path};
 
 use milestones::milestones_of;
-use protocol::course::Edition;
+use protocol::{
+    TestKind,
+    course::{Edition, is_my_test},
+};
 use regex_lite::Regex;
 use staff::handout::{
     Handout, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, anchors, find_workspace_root,
 };
 use test_support::{
-    assert_contains_all, output_to_string, run_lab_expecting_code, run_lab_expecting_refusal,
+    all_test_cases, assert_contains_all, output_to_string, run_lab_expecting_code,
+    run_lab_expecting_refusal,
 };
 
 use super::{hand_in::run_lab, update_handout::shell};
@@ -75,6 +79,16 @@ fn remedies_of_suites() -> BTreeSet<String> {
     fields.flat_map(clauses).collect()
 }
 
+/// Returns the titles of the extra tests, which say what a solution must do.
+fn titles_of_extra_tests() -> Vec<String> {
+    let extra = all_test_cases().into_iter().filter(|case| case.kind == TestKind::Extra);
+    let of_labs = extra.filter(|case| Lab::of_part(case.part).is_some() && !is_my_test(case.name));
+    of_labs
+        .filter(|case| case.title.contains(':'))
+        .map(|case| format!("{:?}", case.title))
+        .collect()
+}
+
 /// Returns a message that goes on after its finding to say what must be done, which belongs into
 /// the field `remedy`.
 fn unmarked_remedy(source: &str) -> Option<&str> {
@@ -91,6 +105,8 @@ fn no_file_has_any_of_the_guidance() {
     assert!(guidance.len() > 20, "only {} remedies were found", guidance.len());
     guidance.extend(Lab::ALL.into_iter().flat_map(guidance_of));
     assert!(guidance.len() > 300, "only {} clauses were found", guidance.len());
+    let titles = titles_of_extra_tests();
+    assert!(titles.len() > 100, "only {} titles were found", titles.len());
     let (mut leaks, mut searched) = (BTreeSet::new(), BTreeSet::new());
     for scope in Edition::ALL.map(|edition| HandoutScope::course(edition).without_guidance()) {
         let (handout, folder) = (generate(scope), tempfile::tempdir().expect("a folder"));
@@ -107,6 +123,7 @@ fn no_file_has_any_of_the_guidance() {
             let mut found = &clauses(&text) & &guidance;
             if path.starts_with("tests/suites") && path.extension().is_some_and(|it| it == "rs") {
                 found.extend(unmarked_remedy(&text).map(str::to_owned));
+                found.extend(titles.iter().filter(|title| text.contains(*title)).cloned());
             }
             leaks.extend(found.iter().map(|clause| format!("{}: {clause}", path.display())));
             let names_a_bug = path.starts_with("tests/suites") && text.contains("/// Error:");
