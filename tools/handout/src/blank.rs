@@ -8,9 +8,6 @@ use crate::{Error, Files, HandoutScope, Lab, white_box, workspace};
 /// The empty implementations, with one folder for each solution crate.
 const BLANK_SOLUTIONS_FOLDER: &str = "tools/handout/blank-solutions";
 
-/// A test for `cargo test` whose name tells the student how to run the lab's real tests.
-const HOW_TO_TEST_HINT_FILE: &str = "tests.rs";
-
 /// The page with the questions that a learner answers before writing a lab.
 const DESIGN_QUESTIONS_FILE: &str = "STRUCTURE.md";
 
@@ -47,20 +44,11 @@ pub(crate) fn replace_with_blank_solutions(
     workspace: &Path,
     scope: &HandoutScope,
 ) -> Result<(), Error> {
-    let path = workspace.join(BLANK_SOLUTIONS_FOLDER).join(HOW_TO_TEST_HINT_FILE);
-    let test = fs::read_to_string(&path).map_err(|error| Error::Io(path, error))?;
     for lab in scope.students_labs() {
-        let row = lab.course_table_entry();
-        let mut kept = row.provided.to_vec();
+        let mut kept = lab.course_table_entry().provided.to_vec();
         // Students start with our version of this file, but may change it.
         kept.extend((lab == Lab::SHARDKV).then_some("src/place.rs"));
         replace_solution(files, lab, &workspace.join(folder(lab)), &kept)?;
-        let step = row.steps().next().map_or("", |step| step.name);
-        let test = test.replace("make_test_PART", &format!("make_test_{}", step.to_lowercase()));
-        files.insert(
-            Path::new(lab.folder()).join("tests/lab.rs"),
-            test.replace("PART", step).into(),
-        );
         // Lab 4B's white-box tests use only the internals of the shard controller, so they stay if
         // the handout contains our solution of that.
         if lab != Lab::SHARDKV || scope.is_course() {

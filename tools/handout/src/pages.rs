@@ -177,6 +177,8 @@ another service could reuse. You may copy code from it, or from your own solutio
 ";
 
 const GENERAL_ADVICE: &str = "
+`cargo test` also runs the official tests, and `cargo test --lib` only the unit tests in `src`.
+
 To get newer tests, commit your work and run `git pull --no-rebase --ff --no-edit`, or
 [update the workspace](docs/src/start.md#update-a-workspace) if you made it yourself.
 

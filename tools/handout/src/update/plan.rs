@@ -12,8 +12,8 @@ use super::{
     started::{FRAMEWORK_FOLDERS, StartedHandout, is_same},
 };
 use crate::{
-    Error, Files, HandoutScope, Lab, POLICY_FILE, examples, remove_examples, rules::HAND_IN_PAGE,
-    white_box,
+    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, examples, remove_examples,
+    rules::HAND_IN_PAGE, white_box,
 };
 
 /// The crate for the student's own tests, and its place in the first release.
@@ -123,6 +123,8 @@ impl Plan {
             is_in_kept_crate || !FRAMEWORK_FOLDERS.into_iter().any(is_unrecorded)
         } else if PERSONAL_FILES.iter().any(|name| path.ends_with(name)) {
             is_edited && original.is_some()
+        } else if is_in_lab && path.ends_with(cargo_tests::FILE) {
+            is_edited
         } else {
             is_in_lab && is_edited || is_in_kept_crate && !is_provided(path, started)
         };

@@ -50,6 +50,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     for lab in scope.students_labs() {
         check_blank_lab(workspace, lab);
         if lab == raft && is_thorough {
+            assert_contains_all(&cargo_test(workspace, lab, 101), &["`make next` says"]);
             milestones::check_failed_attempt(workspace, lab);
         }
         check_wrong_signature(workspace, lab);
@@ -60,6 +61,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         );
         pass_tests(workspace, lab);
         if lab == raft && is_thorough {
+            assert_contains_all(&cargo_test(workspace, lab, 0), &["... Passed", " 1 passed; "]);
             run_further_tests_of_raft(workspace, lab);
         }
         run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
@@ -140,6 +142,17 @@ fn pass_tests(workspace: &Workspace, lab: Lab) {
     }
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["make hand-in"]);
     milestones::check_solved_lab(workspace, lab);
+}
+
+/// Runs `cargo test` for a lab's first part in the lab's folder, and returns its standard output.
+#[track_caller]
+fn cargo_test(workspace: &Workspace, lab: Lab, code: i32) -> String {
+    let mut cargo = workspace.command(env!("CARGO"));
+    cargo.args(["test", lab.parts()[0]]).current_dir(workspace.folder.join(lab.folder()));
+    let output = cargo.env("SEED", "1").output().expect("cargo can be started");
+    let printed = output_to_string(&output.stdout);
+    assert_eq!(output.status.code(), Some(code), "{printed}{}", output_to_string(&output.stderr));
+    printed
 }
 
 fn run_further_tests_of_raft(workspace: &Workspace, raft: Lab) {

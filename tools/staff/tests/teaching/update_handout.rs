@@ -50,7 +50,8 @@ fn arguments(folder: &Path) -> [&str; 3] {
 fn the_work_survives_an_update_that_stops_and_is_repeated() {
     let folder = earlier_handout(
         HandoutScope::blank(Lab::KVRAFT),
-        "for file in raft/src/lib.rs kvraft/src/lib.rs labrpc/src/lib.rs labrpc/src/gone.rs; do
+        "for file in raft/src/lib.rs kvraft/src/lib.rs labrpc/src/lib.rs labrpc/src/gone.rs \
+            kvraft/tests/lab.rs; do
             echo '// old' >> $file
         done
         echo '# old' | tee -a Cargo.toml kvraft/Cargo.toml policy.toml Makefile
@@ -78,7 +79,10 @@ fn the_work_survives_an_update_that_stops_and_is_repeated() {
     assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["work in kvraft"]);
 
     assert_eq!(work(), before);
-    assert_eq!(shell(folder, "grep -rlE '^(//|#) old' raft labrpc Makefile || true"), "");
+    assert_eq!(
+        shell(folder, "grep -rlE '^(//|#) old' raft labrpc kvraft/tests Makefile || true"),
+        ""
+    );
     assert_eq!(shell(folder, "find before-update -type f"), "before-update/labrpc/src/lib.rs\n");
     shell(folder, "grep mine before-update/labrpc/src/lib.rs");
     shell(folder, "cargo tree --locked --offline --depth 1 | grep slab");

@@ -8,6 +8,7 @@ use std::{
 
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
+    OFFICIAL_TESTS_PREFIX,
     cargo::Metadata,
     exit,
     targets::{self, REAL_SERVER_TESTS_FOLDER, STAFF_TOOLS_FOLDER},
@@ -33,6 +34,9 @@ use crate::{
 /// The arguments that make `cargo test` skip the labs' tests. `lab test` runs those tests
 /// afterwards, with better reports.
 const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
+
+/// The same for the labs' own crates in a handout.
+const SKIP_OFFICIAL_TESTS: [&str; 3] = ["--", "--skip", OFFICIAL_TESTS_PREFIX];
 
 /// Returns the names of the labs and their libraries: all packages outside `tests` and `tools`.
 fn packages_of_labs(Metadata { root, packages, .. }: &Metadata) -> impl Iterator<Item = &str> {
@@ -86,7 +90,7 @@ fn is_output_option(option: &str) -> bool {
 /// Runs the cargo tests of the labs and their libraries, and prints their output only if one fails.
 fn run_unit_tests_of_labs(build: &BuildConfiguration) -> Result {
     let mut cargo = test_command_for_labs(build);
-    cargo.args(["--tests", "--quiet"]);
+    cargo.args(["--tests", "--quiet"]).args(SKIP_OFFICIAL_TESTS);
     let output = cargo.output().map_err(|error| start_failure(&cargo, &error))?;
     if !output.status.success() {
         print(String::from_utf8_lossy(&output.stdout));
@@ -112,7 +116,7 @@ pub(crate) fn test_tools(request: &MakeInvocation) -> Result {
 pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
     request.run_targets(&["test-tools"])?;
     let build = BuildConfiguration::without_replacements(request)?;
-    test_command_for_labs(&build).arg("--tests").run()?;
+    test_command_for_labs(&build).arg("--tests").args(SKIP_OFFICIAL_TESTS).run()?;
     let mut request = request.clone();
     if !request.has_arg("--extra") {
         request.args.push("--extra".into());
@@ -123,7 +127,7 @@ pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
 /// Builds all suites, and returns the `lab test` command that runs them.
 fn all_labs_command(build: &BuildConfiguration, request: &MakeInvocation) -> Result<Command> {
     let options = test_options(request)?;
-    let mut names = all_suite_and_extra_programs(&["lab"]);
+    let mut names = all_suite_and_extra_programs(&["lab-search", "lab"]);
     names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
     let mut lab = build.build_programs(&names)?.lab_command("test");
     let mut patterns = test_patterns(request, None, None);
@@ -210,7 +214,12 @@ pub(crate) fn lint_alternative_solutions(request: &MakeInvocation) -> Result {
         .args(&packages)
         .args(["--quiet", "--all-targets", "--", "-D", "warnings"])
         .run()?;
-    build.cargo_command("test").args(&packages).arg("--quiet").replace_process()
+    build
+        .cargo_command("test")
+        .args(&packages)
+        .arg("--quiet")
+        .args(SKIP_OFFICIAL_TESTS)
+        .replace_process()
 }
 
 /// Implements `make verify`: checks formatting, lints and documentation.
