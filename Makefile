@@ -18,6 +18,7 @@ TARGETS := help $(sort $(foreach verb,test soak watch,$(addprefix $(verb)-,$(LAB
 	check-workspace check-grade check-zoo check-disks check-explore check-handout check-compat \
 	check-rule verify fix lint-others docs torture bench bench-build bench-cluster bench-peers bench-engines
 
+TYPED := $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name)))
 VARIABLES := AT BASE CHECK CLASS CLOCK CORPUS DATA DISK FAULTS FILE FROM GUIDANCE INDEX ISOLATE JOBS \
 	LAB LEVEL MINUTES NOT OUT PART POLICY ROUNDS RULE RUNS SCHEDULE SECONDS SEED \
 	SERVER SHARD STYLE SUBMISSION SUBMISSIONS TEST TRACE
@@ -25,13 +26,16 @@ VARIABLES := AT BASE CHECK CLASS CLOCK CORPUS DATA DISK FAULTS FILE FROM GUIDANC
 VARIABLES += $(shell echo $(call column,solution) | tr a-z A-Z)
 # These names are common in the environment, so they count only on the command line. RUN also
 # counts in the environment if it is an option of `go test`.
-VARIABLES += $(foreach name,NAME PARTS TARGET,$(if $(filter command,$(origin $(name))),$(name)))
-VARIABLES += $(if $(filter command,$(origin RUN))$(filter -run% -count% -v,$(value RUN)),RUN)
+VARIABLES += $(filter ALL NAME PARTS TARGET,$(TYPED))
+VARIABLES += $(if $(filter RUN,$(TYPED))$(filter -run% -count% -v,$(value RUN)),RUN)
 # The course's `VERB=` turns verbose output off, but the driver treats an empty value as unset.
 ifeq ($(origin VERB),command line)
 override VERB := $(or $(VERB),-v=false)
 VARIABLES += VERB
 endif
+# The driver checks the other names on the command line for typing errors. RACE is the course's.
+UNKNOWN := $(strip $(filter-out $(VARIABLES) ARGS RACE,$(TYPED)))
+VARIABLES += UNKNOWN
 
 # Each variable reaches the driver as one argument, unchanged. The shell splits ARGS.
 quote = '$(subst ','\'',$(1))'

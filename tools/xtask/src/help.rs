@@ -5,14 +5,34 @@ use std::io::{self, Write};
 use course::{Edition, Lab};
 use xtask::{
     labs,
-    targets::{self, Target},
+    targets::{self, MAINTAINERS_HEADING, Target},
+    text::wrap,
     workspace::WorkspaceKind,
 };
 
 use crate::{build::replacement_examples, find_target, process::Result, request::MakeInvocation};
 
-const FOOTER: &str = "
-`make help TARGET=test-{first}` explains one target and its variables.
+/// The targets that the short overview describes. It only names the others.
+const MAIN_TARGETS: [&str; 10] = [
+    "next",
+    "progress",
+    "test-PART",
+    "test",
+    "hand-in",
+    "hint",
+    "logs",
+    "handout",
+    "grade",
+    "grade-all",
+];
+
+/// The width of the smallest usual terminal.
+const SCREEN_COLUMNS: usize = 80;
+
+const HOW_TO_EXPLAIN: &str =
+    "`make help TARGET=test-{first}` explains one target and its variables.\n";
+const HOW_TO_SEE_ALL: &str = "`make help ALL=1` describes all targets, and the exit codes.\n";
+const EXIT_CODES: &str = "\
 When something fails, make exits with status 2 and prints the status of the command as `Error N`:
   1 a test failed, 2 wrong usage, 3 the build failed, 4 no test matched,
   5 a fault of the machine or the test framework, 130 interrupted by Ctrl-C
@@ -20,7 +40,7 @@ When something fails, make exits with status 2 and prints the status of the comm
 
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     let text = match &request.variable_text("TARGET")[..] {
-        "" => overview(),
+        "" => overview(request.is_on("ALL")),
         name => match targets::all().find(|target| target.name == name && target.is_present()) {
             Some(target) => target_help_text(name, target),
             None => target_help_text(name, find_target(name)?.0),
@@ -31,8 +51,8 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
     Ok(())
 }
 
-/// Returns the text of `make help`, which lists all targets.
-fn overview() -> String {
+/// Returns the text of `make help`. Unless it `is_complete`, it fits on one screen.
+fn overview(is_complete: bool) -> String {
     let mut text = "make TARGET [VARIABLE=value ...]\n".to_owned();
     let kind = WorkspaceKind::current();
     let parts_of = |edition| {
@@ -51,22 +71,40 @@ fn overview() -> String {
     }
     for (heading, targets) in targets::groups_for(kind) {
         let present = targets.iter().filter(|target| target.is_present());
-        let rows: String =
-            present.map(|target| format!("  {:15} {}\n", target.name, target.summary)).collect();
-        if !rows.is_empty() {
-            text += &format!("\n{heading}:\n{rows}");
+        let rows = if is_complete { present.map(row).collect() } else { short_rows(present) };
+        if !rows.is_empty() && (is_complete || heading != MAINTAINERS_HEADING) {
+            text += &format!("{}{heading}:\n{rows}", if is_complete { "\n" } else { "" });
         }
     }
     if let WorkspaceKind::OneLab(lab) = kind
         && let Some(step) = lab.steps().next().filter(|_| !lab.builds_on.is_empty())
     {
         text += &format!(
-            "\nTo build on your own solutions of earlier labs: make test-{} {}\n",
+            "To build on your own earlier labs: make test-{} {}\n",
             step.name,
             replacement_examples(lab.prerequisites())
         );
     }
-    text + &with_own_examples(FOOTER)
+    let footer = if is_complete {
+        ["\n", HOW_TO_EXPLAIN, EXIT_CODES]
+    } else {
+        ["", HOW_TO_EXPLAIN, HOW_TO_SEE_ALL]
+    };
+    text + &with_own_examples(&footer.concat())
+}
+
+fn row(target: &Target) -> String {
+    format!("  {:15} {}\n", target.name, target.summary)
+}
+
+/// Returns a row for each main target, followed by the names of the others.
+fn short_rows<'a>(targets: impl Iterator<Item = &'a Target>) -> String {
+    let shown = targets.filter(|target| target.name != "help" && !target.name.ends_with("-build"));
+    let (main, others): (Vec<_>, Vec<_>) = shown.partition(|it| MAIN_TARGETS.contains(&it.name));
+    let names = others.iter().map(|target| target.name).collect::<Vec<_>>().join(", ");
+    let prefix = if main.is_empty() { "  " } else { "  also " };
+    let names = (!names.is_empty()).then(|| wrap(&names, prefix, "    ", SCREEN_COLUMNS));
+    main.into_iter().map(row).chain(names).collect()
 }
 
 /// Fills in the placeholders of a help text. `{first}` is a step that the user can test,

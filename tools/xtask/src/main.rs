@@ -5,6 +5,7 @@
 
 mod build;
 mod help;
+mod misspelling;
 mod process;
 mod recipes;
 mod request;

@@ -11,7 +11,10 @@ use std::{
 
 use xtask::exit;
 
-use crate::process::{CommandRunExt, Failure, Result};
+use crate::{
+    misspelling,
+    process::{CommandRunExt, Failure, Result},
+};
 
 /// One invocation of `make`: its target, its variables and its `ARGS`.
 #[derive(Clone)]
@@ -38,6 +41,8 @@ impl MakeInvocation {
             let name = String::from_utf8_lossy(&bytes[..at]).into_owned();
             variables.insert(name, expand_tilde(&bytes[at + 1..]));
         }
+        let unknown = variables.remove("UNKNOWN").unwrap_or_default();
+        misspelling::warn_about(unknown.to_string_lossy().split_whitespace());
         Ok(Self { target, variables, args: arguments.collect() })
     }
 

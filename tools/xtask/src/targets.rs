@@ -47,6 +47,9 @@ pub fn all() -> impl Iterator<Item = &'static Target> {
     groups().into_iter().flat_map(|(_, targets)| targets)
 }
 
+/// The heading of the group that only `make help ALL=1` shows.
+pub const MAINTAINERS_HEADING: &str = "Work on this project";
+
 /// Returns the headings of `make help`, and the targets below each.
 pub fn groups() -> [(&'static str, &'static [Target]); 5] {
     [
@@ -54,7 +57,7 @@ pub fn groups() -> [(&'static str, &'static [Target]); 5] {
         ("Test a lab of Spring 2026 with the course's own commands", &COURSE_TARGETS),
         ("When a test fails", DEBUGGING_TARGETS),
         ("Teach", TEACHING_TARGETS),
-        ("Work on this project", MAINTAINER_TARGETS),
+        (MAINTAINERS_HEADING, MAINTAINER_TARGETS),
     ]
 }
 
@@ -149,6 +152,8 @@ const STUDENT_TARGETS: &[Target] = &[
     Target::new("progress", "Show which parts and milestones pass, without running anything"),
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
         .with_variables(TEST_TARGET_VARIABLES),
+    Target::new("test", "Run the cargo tests and the tests of every part, in all labs")
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("watch-PART", "Build and test whenever you save a file, starting with the last failure")
         .with_variables(&[
             ("SEED=4711", "the seed of the run"),
@@ -172,7 +177,10 @@ const STUDENT_TARGETS: &[Target] = &[
             ("...", "the variables of test-PART"),
         ]),
     Target::new("help", "List the targets, or explain one of them")
-        .with_variables(&[("TARGET=test-{first}", "the target to explain")]),
+        .with_variables(&[
+            ("TARGET=test-{first}", "the target to explain"),
+            ("ALL=1", "describe every target, and the exit codes"),
+        ]),
     Target::new("doctor", "Check this machine, and show how to install what is missing"),
     Target::new("wc", "Count words with a MapReduce coordinator and two workers")
         .with_required_path("mapreduce")
@@ -183,7 +191,7 @@ const STUDENT_TARGETS: &[Target] = &[
             ("LAB=3", "3 or 4"),
             ("DATA=folder", "where the servers store their data"),
         ]),
-    Target::new("hand-in", "Create the archive to hand in, and show the points that it will get")
+    Target::new("hand-in", "Create the archive to hand in, and show its points")
         .with_variables(&[
             ("LAB=2", "the lab or part (default: the handout's lab, or the one that you tested last)"),
             ("POLICY=file.toml", "the course's points and rules"),
@@ -198,7 +206,7 @@ const STUDENT_TARGETS: &[Target] = &[
 /// The targets that `make help` lists under "When a test fails".
 #[rustfmt::skip]
 const DEBUGGING_TARGETS: &[Target] = &[
-    Target::new("hint", "Explain what a test checks and what is usually wrong, without showing code")
+    Target::new("hint", "Explain what a test checks, and what is usually wrong")
         .with_variables(&[
             ("TEST=TestBackup{2B}", "the test (required)"),
             ("LEVEL=2", "how much to reveal: 1, 2, 3 or all"),
@@ -290,7 +298,7 @@ const TEACHING_TARGETS: &[Target] = &[
             ("POLICY=file.toml", "the course's points and rules"),
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),
-    Target::new("grade-all", "Grade a folder of submissions; repeat the command to resume after a crash")
+    Target::new("grade-all", "Grade a folder of submissions, or resume after a crash")
         .with_required_path(STAFF_TOOLS_FOLDER)
         .with_variables(&[
             ("SUBMISSIONS=folder", "the submissions (required)"),
@@ -312,11 +320,9 @@ const TEACHING_TARGETS: &[Target] = &[
         ]),
 ];
 
-/// The targets that `make help` lists under "Work on this project".
+/// The targets that `make help ALL=1` lists under "Work on this project".
 #[rustfmt::skip]
 const MAINTAINER_TARGETS: &[Target] = &[
-    Target::new("test", "Run the labs' cargo tests, then the official and quick extra tests of both editions")
-        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("test-all", "Run `make check-workspace` and the slow checks of grading, mutants, real servers and disks")
         .with_variables(TEST_TARGET_VARIABLES),
     Target::new("verify", "Check formatting, lints and documentation without changing anything"),

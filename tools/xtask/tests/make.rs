@@ -153,6 +153,29 @@ fn the_makefile_forwards_variables_and_exit_codes() {
 }
 
 #[test]
+fn a_misspelt_variable_gets_a_warning() {
+    let workspace = Workspace::new();
+    workspace.assert_exit_code_and_output(0, "make help SEEED=1", "did you mean SEED?");
+    let line = "SEEED=1 make help SEED=1 RUN=A RUNS= ARGS=-v VERB= RACE=-race HABITS=random ALL=1";
+    let printed = workspace.run_shell_command(0, line);
+    assert!(!printed.contains("warning"), "{printed}");
+}
+
+#[test]
+fn the_help_fits_on_one_screen_and_says_how_to_see_all_targets() {
+    let workspace = Workspace::new();
+    let make =
+        format!("cd '{}' && CARGO_TARGET_DIR=$OLDPWD/target make", repository_root().display());
+    let short = workspace.run_shell_command(0, &format!("{make} help"));
+    assert!(short.lines().count() < 24 && short.lines().all(|line| line.len() <= 80), "{short}");
+    assert!(short.lines().last().is_some_and(|line| line.contains("`make help ALL=1`")), "{short}");
+    let complete = workspace.run_shell_command(0, &format!("{make} help ALL=1"));
+    for target in targets::all() {
+        assert!(complete.contains(&format!("\n  {} ", target.name)), "{target:?}");
+    }
+}
+
+#[test]
 fn make_targets_of_spring_2026_work_as_the_course_documents_them() {
     let workspace = Workspace::new();
     for run in ["-run 3A", "-run=3A", " --run  '3A' "] {
