@@ -26,7 +26,7 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
     let again = make_next(workspace, lab, 0, &[]);
     assert!(again.contains("Milestone 1 is next.") && !again.contains("--skip="), "{again}");
-    if lab.name() == "mr" {
+    if lab == Lab::MAPREDUCE {
         assert_readme_shows(workspace, &task);
     }
     let mut expected = Vec::new();

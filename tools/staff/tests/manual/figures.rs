@@ -6,10 +6,8 @@ use super::pages::{read_page, regex};
 #[test]
 fn numbers_in_the_readme_match_the_measurements() {
     let (readme, measured) = (read_page("README.md").text, read_page("docs/src/figures.md").text);
-    let (_, section) = readme.split_once("\n## Figures\n").expect("README has headline figures");
-    let section = section.split("\n## ").next().unwrap_or_default();
     let figure = regex(r"\d[\d,.]* (?:to \d+ )?(?:ms|s|MB|times|puts per second)\b");
-    let quoted: Vec<&str> = figure.find_iter(section).map(|found| found.as_str()).collect();
+    let quoted: Vec<&str> = figure.find_iter(&readme).map(|found| found.as_str()).collect();
     assert!(quoted.len() > 1, "README shows no figures");
     for quote in quoted {
         let number = quote.split(" puts").next().unwrap_or_default();

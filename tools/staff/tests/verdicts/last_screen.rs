@@ -44,7 +44,7 @@ fn the_failure_in_the_readme_and_in_the_page_on_debugging_is_real() {
     let raft = Solution::with_mistakes("votes-count-in-their-term");
     let trace = "target/vote-of-old-term.jsonl";
     let printed = [
-        raft.assert_make_fails("next LAB=raft1 ARGS=--milestone=ignore-old-messages SEED=1"),
+        raft.assert_make_fails("next LAB=2 ARGS=--milestone=ignore-old-messages SEED=1"),
         raft.assert_make_fails(&format!("test-2A TEST=TestVoteOfOldTerm2A SEED=1 TRACE={trace}")),
         raft.assert_make_passes(&format!("logs FILE={trace} ARGS=--list")),
     ];
