@@ -1,4 +1,4 @@
-//! Tries whether this machine can start a run, before any submission is blamed for a failure.
+//! Checks that this machine can start a run, before any submission is blamed for a failure.
 //!
 //! The trial program is a copy of this executable, so a submission has no influence on it. It gets
 //! the folders, the sandbox and the limits of a run.

@@ -13,13 +13,13 @@ const PIPE_BYTES_MIN: usize = 4096;
 /// The pauses of this process during one run.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Pauses {
-    /// Their total duration.
+    /// The total duration of the pauses.
     pub(crate) total: Duration,
     /// Whether the run printed so much during a pause that it may have had to wait.
     pub(crate) may_have_blocked_run: bool,
 }
 
-/// A clock that stands still during pauses.
+/// A clock that does not advance during pauses.
 pub(crate) struct SupervisionClock {
     last_look: Instant,
     /// The time since the start, without the pauses.

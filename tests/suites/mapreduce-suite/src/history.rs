@@ -49,7 +49,7 @@ enum Entry {
     Event(Vec<u8>),
 }
 
-/// The first and the last entries of a process.
+/// A process's prints and events. Only the beginning and the end of a long history are kept.
 #[derive(Default)]
 pub(super) struct History {
     first: Vec<Entry>,

@@ -30,7 +30,7 @@ pub(super) struct LossyLink {
 }
 
 struct LinkState {
-    /// Where the coordinator's socket is meanwhile.
+    /// The path to which the coordinator's socket has been moved.
     moved_socket: PathBuf,
     is_cut: watch::Sender<bool>,
     has_lost_bytes: AtomicBool,
@@ -47,7 +47,7 @@ impl LossyLink {
         Ok(Self { socket, task: tokio::spawn(accept(listener, Arc::clone(&state))), state })
     }
 
-    /// Lets nothing more through, but leaves the connections open.
+    /// Discards all further bytes, but leaves the connections open.
     pub(super) fn cut(&self) {
         self.state.is_cut.send_replace(true);
     }

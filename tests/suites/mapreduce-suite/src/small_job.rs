@@ -168,7 +168,7 @@ impl SmallJob {
         self.rig.file_names().iter().filter(|name| name.starts_with(CALL_MARKER_PREFIX)).count()
     }
 
-    /// Starts a job that has ended once more, in another folder. `texts` is its input.
+    /// Runs a finished job again in another folder. `texts` is its input.
     pub(super) async fn restart_in(self, folder: TestFolder, texts: &[&str]) -> Self {
         let Self { mut rig, app, correct, workers, .. } = self;
         // The numbers of the new workers follow those of the old ones, which are killed.

@@ -51,11 +51,11 @@ struct ProcessRecord {
     status: Option<ExitStatus>,
     /// When the process started, in microseconds since 1970.
     started_at: u64,
-    /// When it closed its output streams, as it does when it exits.
+    /// When the process closed its output streams, which usually means that it exited.
     closed_at: Option<u64>,
     /// When the test killed it.
     killed_at: Option<u64>,
-    /// Whether the test has sent it `SIGSTOP`, and not `SIGCONT` since.
+    /// Whether the test has paused the process with `SIGSTOP`, and has not resumed it yet.
     is_stopped: bool,
     history: History,
 }

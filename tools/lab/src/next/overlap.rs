@@ -113,7 +113,7 @@ impl OverlappingRuns {
     }
 }
 
-/// Returns whether too many threads are waiting for a CPU. Only Linux tells.
+/// Returns whether too many threads are waiting for a CPU. Only Linux reports their number.
 fn is_machine_overloaded() -> bool {
     let load = fs::read_to_string("/proc/loadavg").unwrap_or_default();
     let runnable = load.split([' ', '/']).nth(3).and_then(|count| count.parse::<usize>().ok());

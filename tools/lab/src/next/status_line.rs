@@ -1,4 +1,4 @@
-//! A sign of life while the checks run.
+//! Shows which check is running, in one line of the terminal.
 
 use console::Term;
 
