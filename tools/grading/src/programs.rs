@@ -32,8 +32,6 @@ impl Grader {
             .await
             .map_err(io::Error::other)??;
         let differs = scratch.sync_workspace(&self.files)?;
-        // Write both workspaces before the first build. They share the compiled framework, and Cargo
-        // would compile it again for a workspace with newer files.
         if let Some(isolation) = &self.isolation {
             scratch.sync_test_workspace(&isolation.files)?;
         }

@@ -5,13 +5,15 @@
 //! are rewritten. One build uses it at a time.
 
 use std::{
-    fs, io,
+    fs::{self, File},
+    io,
     path::{Path, PathBuf},
 };
 
 use toml_edit::DocumentMut;
 use xtask::{
     cargo::Metadata,
+    copy::is_framework_crate,
     files::{FolderSynchronizer, create_target_folder, list_files_to_copy},
     object_files, reuse,
 };
@@ -99,7 +101,19 @@ impl ScratchWorkspace {
         if let Ok(written) = fs::read(self.judge.join(lock)) {
             files.insert(lock.into(), written);
         }
-        sync_folder(&self.judge, &files).map(drop)
+        if !sync_folder(&self.judge, &files)? {
+            return Ok(());
+        }
+        // Both workspaces share the compiled framework, which newer files would make outdated.
+        let is_shared = |path: &Path| path.ancestors().any(is_framework_crate);
+        for (path, bytes) in files.iter().filter(|(path, _)| is_shared(path)) {
+            let twin = self.workspace.join(path);
+            if fs::read(&twin).is_ok_and(|other| other == *bytes) {
+                let modified = fs::metadata(twin)?.modified()?;
+                File::open(self.judge.join(path))?.set_modified(modified)?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -198,6 +212,22 @@ mod tests {
             .and_then(|file| file.modified())
             .expect("it is there");
         assert_eq!(now, kept, "an unchanged file must keep its modification time");
+    }
+
+    /// Lab 1 needs no workspace for the tests, so that one may be written long after the other.
+    #[test]
+    fn a_later_workspace_for_the_tests_does_not_make_the_framework_outdated() {
+        let dir = tempfile::tempdir().expect("a temporary folder can be made");
+        let scratch = ScratchWorkspace::open(dir.path()).expect("it is free");
+        let path = "labrpc/src/lib.rs";
+        let files = Files::from([(path.into(), "same".into())]);
+        scratch.sync_workspace(&files).expect("it can be written");
+        let earlier = std::time::UNIX_EPOCH;
+        let first = File::open(scratch.workspace.join(path));
+        first.and_then(|file| file.set_modified(earlier)).expect("it is there");
+        scratch.sync_test_workspace(&files).expect("it can be written");
+        let second = fs::metadata(scratch.judge.join(path)).and_then(|file| file.modified());
+        assert_eq!(second.expect("it is there"), earlier);
     }
 
     /// From version 1.97 on, `cargo clean` refuses a folder without this mark.

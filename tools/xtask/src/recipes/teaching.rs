@@ -225,8 +225,6 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
         ["class::", "isolated::", "reasons::", "spring_2026::"];
     let build = BuildConfiguration::without_replacements(request)?;
     print_to_stderr("Grading submissions of every kind. This takes several minutes.");
-    // These come first, because they write both of the grader's workspaces before the first build.
-    // Files that were written later would look changed, and the framework would be compiled twice.
     slow_test_command(&build, "grade")
         .arg("--test-threads=1")
         .args(MODULES_GRADING_OTHER_RAFTS)
