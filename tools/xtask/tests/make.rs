@@ -636,7 +636,8 @@ fn the_makefile_lists_every_target_and_variable() {
     let crates = course::replaceable_labs().map(|lab| lab.solution.to_uppercase());
     for name in variables.chain(crates) {
         // The Makefile treats these separately.
-        let is_special = ["ARGS", "NAME", "PARTS", "RUN", "TARGET", "VERB"].contains(&&*name);
+        let is_special =
+            ["ALL", "ARGS", "NAME", "PARTS", "RUN", "TARGET", "VERB"].contains(&&*name);
         assert!(is_special || listed_variables.contains(&&*name), "the Makefile lacks {name}");
     }
 }
