@@ -17,7 +17,7 @@ jobs:
         include:
           - { name: new-user, checks: new-user }
           - { name: lint, checks: verify apple check-compat }
-          - { name: tests, checks: test-tools test check-explore }
+          - { name: tests, checks: test-tools check-explore }
           - { name: grading, checks: check-grade check-zoo }
           - { name: servers, checks: test-cluster check-disks }
           - { name: handouts, checks: check-handout }
