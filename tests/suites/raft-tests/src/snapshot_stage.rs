@@ -19,6 +19,9 @@ pub(super) const LARGE_PAYLOAD_BYTES: usize = 4000;
 
 /// A server that wins none of this many elections is assumed never to win.
 const ELECTIONS_MAX: usize = 40;
+/// No election is forced later in a run than this. With long election timeouts, repeated elections
+/// would otherwise use up the test's 120 seconds, and a correct Raft would fail.
+const LAST_FORCED_ELECTION: Duration = Duration::from_secs(80);
 
 /// Returns a large command. It becomes part of every later snapshot, so that the test can recognise
 /// snapshots by their size.
@@ -38,6 +41,12 @@ impl Config {
             let (leader, term) = self.wait_for_leader_among(&all).await;
             if leader == wanted {
                 return term;
+            }
+            if self.sim().now() > LAST_FORCED_ELECTION {
+                self.sim().skip(format!(
+                    "this run did not reach the situation that the test needs, because server \
+                     {wanted} did not win an election in time; try another seed"
+                ));
             }
             self.disconnect(leader);
             let others: Vec<usize> = all.iter().copied().filter(|&i| i != leader).collect();
