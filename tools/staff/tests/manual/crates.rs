@@ -145,11 +145,12 @@ fn dev_dependencies_add_no_features_to_dependencies_of_the_labs() {
     assert_eq!(changed, BTreeSet::new(), "`cargo test` builds these crates with other features");
 }
 
-/// CI must name every check of `make test-all`. It runs `check-workspace` as its two halves.
+/// CI must name every check of `make test-all`. It runs `check-workspace` as its two halves, of
+/// which `new-user` has `make test`.
 #[test]
 fn ci_runs_all_checks() {
     let ci = read(".ci/run");
-    let checks = xtask::targets::SLOW_CHECKS.into_iter().chain(["test", "test-tools"]);
+    let checks = xtask::targets::SLOW_CHECKS.into_iter().chain(["new-user", "test-tools"]);
     let missing: Vec<&str> =
         checks.filter(|check| !ci.split_whitespace().any(|word| word == *check)).collect();
     assert!(missing.is_empty(), "CI does not run {missing:?}");
