@@ -1,4 +1,4 @@
-//! Warns about a variable on the command line of `make` whose name is almost that of one of ours.
+//! Warns about misspelt variables on the command line of `make`, such as `SEEED=1`.
 //!
 //! Other unknown names get no warning, because make also exports them to the environment, where
 //! cargo or a solution may read them.
@@ -12,7 +12,7 @@ pub(crate) fn warn_about<'a>(unknown: impl Iterator<Item = &'a str>) {
     for name in unknown {
         if let Some(meant) = similar_variable(name) {
             print_to_stderr(format_args!(
-                "warning: there is no variable {name}, so it has no effect; did you mean {meant}?"
+                "warning: the Makefile has no variable {name}; did you mean {meant}?"
             ));
         }
     }

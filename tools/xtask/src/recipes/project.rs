@@ -35,7 +35,7 @@ use crate::{
 /// afterwards, with better reports.
 const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
 
-/// The same for the labs' own crates in a handout.
+/// The arguments that skip the cargo tests which would run `make test-PART` in a handout.
 const SKIP_OFFICIAL_TESTS: [&str; 3] = ["--", "--skip", OFFICIAL_TESTS_PREFIX];
 
 /// Returns the names of the labs and their libraries: all packages outside `tests` and `tools`.

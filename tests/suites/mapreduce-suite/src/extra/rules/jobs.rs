@@ -215,7 +215,7 @@ async fn no_coordinator(sim: Sim) {
         status.is_some(),
         format!("A worker was started without a coordinator. It still ran {seconds} s later."),
     );
-    // A worker that does nothing exits too, so it must also call `map` if it has a coordinator.
+    // An empty solution would pass that check, so a second worker must also get a task.
     let mut job = SmallJob::start_after_one_worker(rig).await;
     job.start_paused_worker(Map).await;
     job.pass();
