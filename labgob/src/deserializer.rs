@@ -351,7 +351,7 @@ impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
         seed: S,
     ) -> Result<(S::Value, Self), UnlocatedDecodeError> {
         let index: U32Deserializer<UnlocatedDecodeError> =
-            self.reader.decode_primitive::<u32>()?.into_deserializer();
+            self.reader.read_unsigned::<u32>()?.into_deserializer();
         Ok((seed.deserialize(index).map_err(UnlocatedDecodeError::for_unknown_variant)?, self))
     }
 }

@@ -51,6 +51,11 @@ impl UnlocatedDecodeError {
         Self::new(DecodeErrorKind::Invalid(reason))
     }
 
+    #[cold]
+    pub(crate) fn not_utf8(error: std::str::Utf8Error) -> Self {
+        Self::invalid(format!("text is not UTF-8: {error}"))
+    }
+
     /// The error for a type that needs a self-describing format. This format has no field names or
     /// types, so the reader must know in advance what to expect.
     pub(crate) fn not_self_describing() -> Self {

@@ -131,6 +131,9 @@ pub const ENCODED_BYTES_MAX: usize = 1 << 30;
 /// Only these count, because a type can contain itself only through them.
 pub const DEPTH_MAX: usize = 128;
 
+/// bincode encodes an unsigned integer up to this value as a single byte with that value.
+const ONE_BYTE_INTEGER_MAX: u8 = 250;
+
 /// The maximum number of zero-sized elements, such as `()`, in the sequences and maps of one value.
 ///
 /// The number of all other elements is bounded by the length of the input.

@@ -12,7 +12,9 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{EncodeError, Tag, encoded_len};
+use crate::tag::with_scratch_buffer;
+use crate::writer::digest_of;
+use crate::{EncodeError, Tag, lent};
 
 thread_local! {
     /// The sum of the digests of all values that this thread has encoded.
@@ -76,14 +78,26 @@ impl Tag {
         self,
         value: &impl Serialize,
     ) -> Result<Bytes, EncodeError> {
-        let (bytes, original) = VariantDigest::of_values_encoded_by(|| self.encode_lent(value));
-        let bytes = bytes?;
-        let copy: T = self.decode(&bytes).map_err(|error| EncodeError::Refused {
+        with_scratch_buffer(|buffer| {
+            self.encode_and_check::<T>(value, buffer).map(|()| lent::copy_to_shared_buffer(buffer))
+        })
+    }
+
+    /// Encodes `value` into the empty `buffer`, and checks that the result is readable as a `T`.
+    #[inline]
+    fn encode_and_check<T: Serialize + DeserializeOwned>(
+        self,
+        value: &impl Serialize,
+        buffer: &mut Vec<u8>,
+    ) -> Result<(), EncodeError> {
+        let (encoded, original) =
+            VariantDigest::of_values_encoded_by(|| self.encode_into(value, buffer));
+        encoded?;
+        let copy: T = self.decode(buffer).map_err(|error| EncodeError::Refused {
             type_name: type_name::<T>(),
             reason: format!("the result cannot be read: {error}"),
         })?;
-        original.check_decoded::<T>(digest_of(&copy)?)?;
-        Ok(bytes)
+        original.check_decoded::<T>(digest_of(&copy)?)
     }
 }
 
@@ -96,7 +110,7 @@ impl Tag {
 pub fn check_readable<T: Serialize + DeserializeOwned>(
     value: &impl Serialize,
 ) -> Result<(), EncodeError> {
-    Tag::of::<T>().encode_readable::<T>(value).map(drop)
+    with_scratch_buffer(|buffer| Tag::of::<T>().encode_and_check::<T>(value, buffer))
 }
 
 /// Checks that a value which has just been decoded has the enum variants that its sender encoded.
@@ -107,10 +121,4 @@ pub fn check_readable<T: Serialize + DeserializeOwned>(
 #[inline]
 pub fn check_received<T: Serialize + DeserializeOwned>(value: &T) -> Result<(), EncodeError> {
     if digest_of(value)? == VariantDigest::NONE { Ok(()) } else { check_readable::<T>(value) }
-}
-
-#[inline]
-fn digest_of(value: &impl Serialize) -> Result<VariantDigest, EncodeError> {
-    let (len, digest) = VariantDigest::of_values_encoded_by(|| encoded_len(value));
-    len.map(|_| digest)
 }

@@ -9,7 +9,7 @@ use bincode::de::{Decode, DecoderImpl};
 use bincode::error::DecodeError as BincodeError;
 
 use crate::fault::UnlocatedDecodeError;
-use crate::{DEPTH_MAX, EMPTY_ELEMENTS_MAX};
+use crate::{DEPTH_MAX, EMPTY_ELEMENTS_MAX, ONE_BYTE_INTEGER_MAX};
 
 /// A cursor over the bytes of one value, with the remaining budgets for decoding it.
 ///
@@ -57,6 +57,17 @@ impl<'de> Reader<'de> {
             .map_err(UnlocatedDecodeError::from)
     }
 
+    /// Decodes an unsigned integer. Most are small, and skipping bincode makes those much faster.
+    #[inline]
+    pub(crate) fn read_unsigned<T: Decode<()> + From<u8>>(
+        &mut self,
+    ) -> Result<T, UnlocatedDecodeError> {
+        match self.rest {
+            [..=ONE_BYTE_INTEGER_MAX, ..] => self.read_byte().map(T::from),
+            _ => self.decode_primitive(),
+        }
+    }
+
     /// Reads one raw byte. This is a fast path, because a `Vec<u8>` is decoded byte by byte.
     #[inline]
     pub(crate) fn read_byte(&mut self) -> Result<u8, UnlocatedDecodeError> {
@@ -69,8 +80,9 @@ impl<'de> Reader<'de> {
 
     /// Reads a length-prefixed byte string. It is borrowed from the input, so a false length
     /// allocates nothing.
+    #[inline]
     pub(crate) fn read_byte_string(&mut self) -> Result<&'de [u8], UnlocatedDecodeError> {
-        let claimed = self.decode_primitive::<u64>()?;
+        let claimed = self.read_unsigned::<u64>()?;
         let split = usize::try_from(claimed).ok().and_then(|len| self.rest.split_at_checked(len));
         let (bytes, rest) = split
             .ok_or_else(|| UnlocatedDecodeError::length_exceeds_input(claimed, self.rest.len()))?;
@@ -78,16 +90,15 @@ impl<'de> Reader<'de> {
         Ok(bytes)
     }
 
+    #[inline]
     pub(crate) fn read_str(&mut self) -> Result<&'de str, UnlocatedDecodeError> {
-        let bytes = self.read_byte_string()?;
-        std::str::from_utf8(bytes)
-            .map_err(|error| UnlocatedDecodeError::invalid(format!("text is not UTF-8: {error}")))
+        std::str::from_utf8(self.read_byte_string()?).map_err(UnlocatedDecodeError::not_utf8)
     }
 
     /// Reads the length prefix of a sequence or map, and checks that it is plausible. Every element
     /// takes at least one byte, except for a limited number of zero-sized ones.
     pub(crate) fn read_sequence_length(&mut self) -> Result<usize, UnlocatedDecodeError> {
-        let claimed = self.decode_primitive::<u64>()?;
+        let claimed = self.read_unsigned::<u64>()?;
         match usize::try_from(claimed) {
             Ok(len) if len <= self.rest.len().max(EMPTY_ELEMENTS_MAX) => Ok(len),
             _ => Err(UnlocatedDecodeError::length_exceeds_input(claimed, self.rest.len())),

@@ -12,8 +12,8 @@ use serde::ser::{
     SerializeTupleStruct, SerializeTupleVariant, Serializer,
 };
 
-use crate::DEPTH_MAX;
 use crate::readable::VariantDigest;
+use crate::{DEPTH_MAX, ONE_BYTE_INTEGER_MAX};
 
 /// Serializes one value into a writer.
 pub(crate) struct ValueSerializer<'w, W> {
@@ -35,6 +35,15 @@ impl<'w, W: Writer> ValueSerializer<'w, W> {
         value.encode(&mut EncoderImpl::new(&mut *self.writer, config::standard()))
     }
 
+    /// Writes an unsigned integer. Most are small, and skipping bincode makes those much faster.
+    #[inline]
+    fn write_unsigned(&mut self, value: u64) -> Result<(), BincodeError> {
+        match u8::try_from(value) {
+            Ok(byte @ ..=ONE_BYTE_INTEGER_MAX) => self.writer.write(&[byte]),
+            _ => self.write_primitive(value),
+        }
+    }
+
     /// Enters a sequence, map, option or enum. [`Self::leave_level`] must follow its content.
     #[inline]
     fn enter_level(&mut self) -> Result<(), BincodeError> {
@@ -51,13 +60,13 @@ impl<'w, W: Writer> ValueSerializer<'w, W> {
     #[inline]
     fn enter_variant(&mut self, index: u32, name: &str) -> Result<(), BincodeError> {
         self.variants = self.variants.with_variant(index, name);
-        self.write_primitive(index)?;
+        self.write_unsigned(index.into())?;
         self.enter_level()
     }
 
     #[inline]
     fn enter_collection(&mut self, len: Option<usize>) -> Result<(), BincodeError> {
-        self.write_primitive(len.ok_or(BincodeError::Other(UNKNOWN_LENGTH_REASON))?)?;
+        self.write_unsigned(len.ok_or(BincodeError::Other(UNKNOWN_LENGTH_REASON))? as u64)?;
         self.enter_level()
     }
 }
@@ -109,13 +118,26 @@ impl<W: Writer> Serializer for &mut ValueSerializer<'_, W> {
         serialize_u8: u8,
         serialize_u16: u16,
         serialize_u32: u32,
-        serialize_u64: u64,
         serialize_u128: u128,
         serialize_f32: f32,
         serialize_f64: f64,
         serialize_char: char,
-        serialize_str: &str,
-        serialize_bytes: &[u8],
+    }
+
+    #[inline]
+    fn serialize_u64(self, value: u64) -> Result<(), BincodeError> {
+        self.write_unsigned(value)
+    }
+
+    #[inline]
+    fn serialize_str(self, text: &str) -> Result<(), BincodeError> {
+        self.serialize_bytes(text.as_bytes())
+    }
+
+    #[inline]
+    fn serialize_bytes(self, bytes: &[u8]) -> Result<(), BincodeError> {
+        self.write_unsigned(bytes.len() as u64)?;
+        self.writer.write(bytes)
     }
 
     #[inline]

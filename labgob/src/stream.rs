@@ -115,6 +115,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Checks the input's size and the next tag, and returns the bytes after the tag.
+    #[inline]
     fn check_and_skip_tag(
         &self,
         expected: Tag,

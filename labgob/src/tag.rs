@@ -37,6 +37,18 @@ thread_local! {
     static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
+/// Calls `work` with this thread's scratch buffer, which is empty.
+#[inline]
+pub(crate) fn with_scratch_buffer<T>(work: impl FnOnce(&mut Vec<u8>) -> T) -> T {
+    let mut buffer = BUFFER.take();
+    buffer.clear();
+    let result = work(&mut buffer);
+    if buffer.capacity() <= BUFFER_BYTES_MAX {
+        BUFFER.set(buffer);
+    }
+    result
+}
+
 /// The name under which values are stored or sent. It stays the same even if the type is renamed or
 /// moved.
 ///
@@ -131,14 +143,9 @@ impl Tag {
     /// The same as for [`lent::encode`].
     #[inline]
     pub fn encode_lent<T: Serialize + ?Sized>(self, value: &T) -> Result<Bytes, EncodeError> {
-        let mut buffer = BUFFER.take();
-        buffer.clear();
-        let taken =
-            self.encode_into(value, &mut buffer).map(|()| lent::copy_to_shared_buffer(&buffer));
-        if buffer.capacity() <= BUFFER_BYTES_MAX {
-            BUFFER.set(buffer);
-        }
-        taken
+        with_scratch_buffer(|buffer| {
+            self.encode_into(value, buffer).map(|()| lent::copy_to_shared_buffer(buffer))
+        })
     }
 
     /// Like [`decode`](crate::decode), but with this tag. To read from a sequence of values, use
@@ -156,12 +163,14 @@ impl Tag {
 }
 
 thread_local! {
-    /// A cache of computed tags. Names are static strings, so they are looked up by address.
-    static KNOWN: [Cell<(&'static str, u32)>; 64] = const { [const { Cell::new(("", 0)) }; 64] };
+    /// A cache of computed tags. Names are static strings, so they are looked up by address. Two
+    /// names that share a slot keep evicting each other, so there are far more slots than names.
+    static KNOWN: [Cell<(&'static str, u32)>; 256] = const { [const { Cell::new(("", 0)) }; 256] };
 }
 
 /// Returns the tag for a name, using the cache. The same few types are encoded again and again, and
 /// a lookup costs a tenth as much as hashing the name.
+#[inline]
 fn cached_tag_of_name(name: &'static str) -> u32 {
     KNOWN.with(|known| {
         let place = &known[(name.as_ptr() as usize / 16 + name.len()) % known.len()];
@@ -178,6 +187,7 @@ fn cached_tag_of_name(name: &'static str) -> u32 {
 /// Computes the tag for a name. This is not generic, so it is compiled once instead of in every
 /// crate that encodes something. It works on bytes rather than characters, so that it is fast even
 /// in unoptimised builds.
+#[cold]
 fn compute_tag_of_name(name: &str) -> u32 {
     let name = strip_references(name.as_bytes());
     match name {

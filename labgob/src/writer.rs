@@ -1,4 +1,5 @@
-//! Writers that append encoded bytes to a `Vec` or only count them. Both enforce the size limit.
+//! Writers that append encoded bytes to a `Vec`, count them, or discard them. The first two enforce
+//! the size limit.
 
 use std::any::type_name;
 
@@ -7,7 +8,7 @@ use bincode::error::EncodeError as BincodeError;
 use serde::Serialize;
 
 use crate::serializer::ValueSerializer;
-use crate::{ENCODED_BYTES_MAX, EncodeError, Tag};
+use crate::{ENCODED_BYTES_MAX, EncodeError, Tag, VariantDigest};
 
 /// Appends the tag and the value to `out`, using at most `bytes_max` bytes. After an error, `out`
 /// is unchanged.
@@ -20,7 +21,7 @@ pub(crate) fn append_tagged_value<T: Serialize + ?Sized>(
 ) -> Result<(), EncodeError> {
     let start = out.len();
     let mut writer = LimitedVecWriter { len_max: start.saturating_add(bytes_max), out };
-    let result = write(tag, value, &mut writer);
+    let result = write(&tag.bytes(), value, &mut writer);
     if result.is_err() {
         writer.out.truncate(start);
     }
@@ -30,18 +31,26 @@ pub(crate) fn append_tagged_value<T: Serialize + ?Sized>(
 /// Returns the encoded size of the tag and the value.
 pub(crate) fn count_encoded_bytes<T: Serialize + ?Sized>(value: &T) -> Result<usize, EncodeError> {
     let mut writer = ByteCountingWriter { bytes: 0 };
-    write(Tag::of::<T>(), value, &mut writer)?;
+    write(&Tag::of::<T>().bytes(), value, &mut writer)?;
     Ok(writer.bytes)
+}
+
+/// Returns the digest of the enum variants in a value, including any that it encodes by itself.
+#[inline]
+pub(crate) fn digest_of<T: Serialize>(value: &T) -> Result<VariantDigest, EncodeError> {
+    let (result, digest) =
+        VariantDigest::of_values_encoded_by(|| write(&[], value, &mut DiscardingWriter));
+    result.map(|()| digest)
 }
 
 #[inline]
 fn write<T: Serialize + ?Sized>(
-    tag: Tag,
+    tag: &[u8],
     value: &T,
     writer: &mut impl Writer,
 ) -> Result<(), EncodeError> {
     writer
-        .write(&tag.bytes())
+        .write(tag)
         .and_then(|()| {
             let mut serializer = ValueSerializer::new(writer);
             value.serialize(&mut serializer)?;
@@ -88,6 +97,16 @@ impl Writer for LimitedVecWriter<'_> {
             self.out.reserve(bytes.len() + LARGE_PAYLOAD_BYTES / 16);
         }
         self.out.extend_from_slice(bytes);
+        Ok(())
+    }
+}
+
+/// A writer that does nothing, so that the compiler can remove most of the encoding.
+struct DiscardingWriter;
+
+impl Writer for DiscardingWriter {
+    #[inline]
+    fn write(&mut self, _: &[u8]) -> Result<(), BincodeError> {
         Ok(())
     }
 }

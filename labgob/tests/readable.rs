@@ -97,3 +97,34 @@ fn a_value_that_only_decoding_rejects_is_found() {
     assert!(refusal(&Untagged::Number(1)).contains("self-describing"));
     assert!(refusal(&vec![(); EMPTY_ELEMENTS_MAX + 1]).contains("cannot be read"));
 }
+
+/// A value that is stored as the bytes of another labgob value.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(from = "Vec<u8>", into = "Vec<u8>")]
+struct Sealed(Result<u8, u8>);
+
+impl From<Sealed> for Vec<u8> {
+    fn from(sealed: Sealed) -> Self {
+        encode(&sealed.0).expect("it can be encoded")
+    }
+}
+
+impl From<Vec<u8>> for Sealed {
+    fn from(bytes: Vec<u8>) -> Self {
+        Sealed(decode(&bytes).expect("it can be decoded"))
+    }
+}
+
+#[test]
+fn a_value_that_encodes_its_own_enum_is_readable() {
+    assert_eq!(check_readable::<Sealed>(&Sealed(Err(1))), Ok(()));
+}
+
+/// Log entries keep their shared buffer alive, and with it any other bytes in that buffer.
+#[test]
+fn a_check_leaves_no_bytes_between_two_log_entries() {
+    let first = labgob::lent::encode("first").expect("it can be encoded");
+    assert_eq!(check_readable::<String>(&"checked"), Ok(()));
+    let second = labgob::lent::encode("second").expect("it can be encoded");
+    assert_eq!(first.as_ptr_range().end, second.as_ptr());
+}
