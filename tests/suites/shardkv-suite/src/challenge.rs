@@ -88,11 +88,16 @@ async fn put_under_all_keys(ck: &mut Client, value: &str) {
 
 /// Checks that every key in these shards has its expected value and can be written.
 async fn read_and_write_owned_shards(
+    sim: &Sim,
     ck: &mut Client,
     owned: [bool; N_SHARDS],
     values: &[String],
     suffix: &str,
 ) {
+    // The course's test passes in this case, but a pass would give points to a blank lab.
+    if !owned.contains(&true) {
+        sim.skip("the controller gave the group no shard, so there is no key to check");
+    }
     for (key, value) in values.iter().enumerate() {
         let key = key.to_string();
         if owned[key2shard(&key)] {
@@ -130,7 +135,7 @@ async fn challenge_2_unaffected(sim: Sim) {
     // The group is down, so it can never transfer a shard.
     cfg.leave(&[0]).await;
     sleep(SECOND).await;
-    read_and_write_owned_shards(&mut ck, owned, &values, "-1").await;
+    read_and_write_owned_shards(&sim, &mut ck, owned, &values, "-1").await;
     cfg.end();
 }
 
@@ -149,6 +154,6 @@ async fn challenge_2_partial(sim: Sim) {
     // Group 101 can get the shards of group 102, but not those of group 100, which is down.
     cfg.leave(&[0, 2]).await;
     sleep(SECOND).await;
-    read_and_write_owned_shards(&mut ck, owned, &vec!["100".to_owned(); 10], "-2").await;
+    read_and_write_owned_shards(&sim, &mut ck, owned, &vec!["100".to_owned(); 10], "-2").await;
     cfg.end();
 }
