@@ -15,8 +15,8 @@ use nix::sys::{
     time::TimeValLike,
 };
 use protocol::{
-    Clock, FailureKind, FaultSelection, RunSpec, SearchParameters, THREADS_FORBIDDEN_MESSAGE,
-    TestKind, TraceMode,
+    Clock, FailureKind, FaultSelection, RunSpec, SearchParameters, Section,
+    THREADS_FORBIDDEN_MESSAGE, TestKind, TraceMode,
     course::{MY_TESTS_SUITE, is_my_test},
 };
 use runner::{bar::Bar, child, machine::describe_resource_shortage, order::new_run_spec, suites};
@@ -36,7 +36,7 @@ use super::{
     submission::{BuildRisk, Files, ReplacedLab},
     text::format_points,
 };
-use handout::Lab;
+use handout::{Lab, white_box};
 
 /// The environment variables passed on to a run.
 const INHERITED_ENV_VARS: [&str; 4] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
@@ -44,6 +44,9 @@ const INHERITED_ENV_VARS: [&str; 4] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"
 /// The finding that a submission's servers start threads. It is reported once per submission, not
 /// once per run.
 const THREADS_PREVENT_ISOLATION_NOTE: &str = "the submission's servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
+
+/// Why a white-box test is skipped if the suite leaves it out for a solution of another design.
+const WHITE_BOX_SKIP: &str = "this test applies only to a solution from a guided handout";
 
 /// The extra time that a search of schedules gets after its time limit, to finish its current
 /// schedule.
@@ -348,6 +351,13 @@ impl Grader {
             Ok((command, own)) => {
                 let spec = build_run_spec(planned, seed, faults, own.path());
                 let mut ended = child::run(command, &spec, None).await;
+                if ended.is_test_unknown
+                    && planned.case.kind == TestKind::Extra
+                    && white_box::are_disabled(&self.files, suite_name(planned))
+                {
+                    ended.record.failure = None;
+                    ended.record.sections = vec![Section::skipped(spec.test, WHITE_BOX_SKIP, 0.0)];
+                }
                 // Strip the grader's temporary path, which is of no use to a student.
                 let prefix = format!("{}/", own.path().display());
                 let printed = ended.output.text().replace(&prefix, "");

@@ -19,6 +19,13 @@ pub fn disable(files: &mut Files, lab: Lab) {
     }
 }
 
+/// Returns whether the suite with this crate name has white-box tests that are turned off.
+pub fn are_disabled(files: &Files, suite: &str) -> bool {
+    let path = lab_of_crate(suite).map(|lab| Path::new(lab.suite_folder).join("Cargo.toml"));
+    let manifest = path.and_then(|path| files.get(&path)).map(|it| String::from_utf8_lossy(it));
+    manifest.is_some_and(|it| it.contains("\ninside = ") && without_white_box_tests(&it) == it)
+}
+
 fn disable_in_suite(files: &mut Files, suite: &Path) {
     if let Some(manifest) = files.get_mut(&suite.join("Cargo.toml")) {
         *manifest = without_white_box_tests(&String::from_utf8_lossy(manifest)).into();

@@ -47,6 +47,8 @@ pub struct FinishedRun {
     /// A cause of the run's failure for which either the machine or the code may be to blame, such
     /// as a SIGKILL.
     pub possible_machine_fault: Option<String>,
+    /// Whether the run has failed because the suite has no such test.
+    pub is_test_unknown: bool,
 }
 
 /// Reports that a section of a test has begun or ended. A section is a part of a test that has its
@@ -80,6 +82,7 @@ pub async fn run(
                 record: start_failure_record(spec, &error),
                 output: Output::default(),
                 possible_machine_fault: None,
+                is_test_unknown: false,
             };
         }
     };
@@ -90,6 +93,7 @@ pub async fn run(
     }
     let RunProcess { inbox, output, clock, .. } = process;
     let printed = &output.stderr.peek();
+    let is_test_unknown = inbox.is_test_unknown(&exit);
     let mut record = final_run_record(spec, inbox, &exit, printed, started.elapsed());
     let seen = Circumstances { spec, exit: &exit, printed, pauses: clock.pauses, had_oom_kill };
     let mut possible_machine_fault = None;
@@ -101,7 +105,7 @@ pub async fn run(
             None => possible_machine_fault = seen.possible_machine_fault(failure),
         }
     }
-    FinishedRun { record: with_real_paths(record), output, possible_machine_fault }
+    FinishedRun { record: with_real_paths(record), output, possible_machine_fault, is_test_unknown }
 }
 
 /// The child process of a run, with its socket, its pipes and everything received from it so far.

@@ -54,6 +54,12 @@ impl ReceivedMessages {
         self.heartbeats > 0 || self.has_result()
     }
 
+    /// Returns whether the suite has exited because it has no test of the requested name.
+    pub(crate) fn is_test_unknown(&self, exit: &ProcessExit) -> bool {
+        let code = Some(xtask::exit::NOTHING_MATCHED.into());
+        !self.has_code_started() && matches!(exit, ProcessExit::Ended(Ok(it)) if it.code() == code)
+    }
+
     /// Returns the number of heartbeats from the run's guard thread. They can be forged, because
     /// the code under test can write to any open file.
     pub(crate) fn heartbeat_count(&self) -> u32 {
@@ -321,6 +327,15 @@ mod tests {
             let late = judge(started);
             assert!(!late.kind.is_framework_or_machine_fault(), "{late:?}");
         }
+    }
+
+    #[test]
+    fn the_code_under_test_cannot_claim_that_its_test_is_unknown() {
+        let (exit, mut inbox) = (exit_with_raw_status(4 << 8), ReceivedMessages::default());
+        assert!(inbox.is_test_unknown(&exit));
+        assert!(!inbox.is_test_unknown(&exit_with_raw_status(126 << 8)));
+        inbox.receive(&RunMessage::Alive.to_line(), &spec());
+        assert!(!inbox.is_test_unknown(&exit));
     }
 
     #[test]

@@ -3,8 +3,9 @@
 
 use std::fs;
 
+use protocol::course::Edition;
 use serde_json::Value;
-use staff::handout::{Handout, HandoutScope, Lab};
+use staff::handout::{Handout, HandoutScope};
 
 use crate::fixture::{
     GradingFixture, copy_folder, grade_notes_text, graded_tests, points, workspace,
@@ -193,12 +194,26 @@ fn warnings_cost_points_only_under_a_strict_policy() {
     }
 }
 
+/// Besides all of Raft, the policy has a test that only a guided Lab 1 contains, and two that find
+/// no key to check on a blank controller.
 #[test]
 fn a_blank_handout_earns_no_points_from_extra_tests() {
-    let policy = "labs = ['2']\nextra = true\nlimits.build_seconds = 3600\ndefaults.runs = 1";
+    let policy = "
+        labs = ['1', '2', '4B']
+        extra = true
+        limits.build_seconds = 3600
+        defaults.runs = 1
+        part.1.skip = true
+        part.4B.skip = true
+        test.'one worker'.skip = false
+        test.TestChallenge2Unaffected.skip = false
+        test.TestChallenge2Partial.skip = false";
     let rig = GradingFixture::empty().with_policy(policy);
-    let handout = Handout::new(&workspace(), &HandoutScope::blank(Lab::RAFT)).expect("a handout");
-    handout.write(&rig.submission_folder()).expect("it can be written");
+    let handout = Handout::new(&workspace(), &HandoutScope::course(Edition::Spring2022));
+    handout.expect("a handout").write(&rig.submission_folder()).expect("it can be written");
     let grade = rig.grade();
     assert_eq!((&grade["build"], points(&grade)), (&"done".into(), 0.0), "{grade:#}");
+    for test in ["one worker", "TestChallenge2Unaffected", "TestChallenge2Partial"] {
+        assert_eq!(test_status_and_message(&grade, test).0, "skipped", "{test}");
+    }
 }
