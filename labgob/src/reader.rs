@@ -91,8 +91,14 @@ impl<'de> Reader<'de> {
     }
 
     #[inline]
+    #[expect(unsafe_code, reason = "`from_utf8` is slow for short texts")]
     pub(crate) fn read_str(&mut self) -> Result<&'de str, UnlocatedDecodeError> {
-        std::str::from_utf8(self.read_byte_string()?).map_err(UnlocatedDecodeError::not_utf8)
+        let bytes = self.read_byte_string()?;
+        if bytes.is_ascii() {
+            // SAFETY: ASCII is valid UTF-8.
+            return Ok(unsafe { std::str::from_utf8_unchecked(bytes) });
+        }
+        std::str::from_utf8(bytes).map_err(UnlocatedDecodeError::not_utf8)
     }
 
     /// Reads the length prefix of a sequence or map, and checks that it is plausible. Every element
