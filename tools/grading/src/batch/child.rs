@@ -131,22 +131,30 @@ fn spawn_lab_grade(
 fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcome {
     let log = fs::read(submission.out.join(LOG_FILE)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
-    // The last line of the log is most likely the reason.
-    let last = log.lines().rfind(|line| !line.trim().is_empty());
+    // The last message of the log is most likely the reason.
+    let last = last_message(&log);
     let code = status.as_ref().ok().and_then(|status| u8::try_from(status.code()?).ok());
     Outcome::NotGraded(match (status, code, last) {
         (Err(error), ..) => format!("cannot wait for `lab grade`: {error}"),
         // The exit code `FAILED` means that the score is low, not that grading failed.
         (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Outcome::Graded,
         (_, Some(PASSED | FAILED), _) => format!("`lab grade` left no complete {GRADE_JSON}"),
-        // With these exit codes, the last line that `lab grade` printed explains what is wrong with
-        // the submission or the machine.
+        // With these exit codes, that message explains what is wrong with the submission or the
+        // machine.
         (_, Some(USAGE_ERROR | HARNESS_FAULT), Some(line)) => {
             line.trim_start_matches("error: ").to_owned()
         }
         (Ok(status), _, Some(line)) => format!("`lab grade` exited with {status}: {line}"),
         (Ok(status), _, None) => format!("`lab grade` exited with {status}"),
     })
+}
+
+/// Returns the last line of a log. If that line is a fix, the problem before it is included.
+fn last_message(log: &str) -> Option<String> {
+    let mut lines = log.lines().rev().filter(|line| !line.trim().is_empty());
+    let last = lines.next()?;
+    let problem = lines.next().filter(|_| last.starts_with("fix: "));
+    Some(problem.map_or_else(|| last.to_owned(), |problem| format!("{problem}; {last}")))
 }
 
 /// Sends SIGTERM so that the child can stop its own runs, and kills it if it does not exit in time.
@@ -156,5 +164,18 @@ async fn terminate(child: &mut Child, group: Option<Pid>) {
     }
     if timeout(STOP_TIME_MAX, child.wait()).await.is_err() {
         child.kill().await.ok();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fix_keeps_its_problem() {
+        let log = "building\nerror: too many open files\nfix: ulimit -n 1024\n\n";
+        let expected = "error: too many open files; fix: ulimit -n 1024";
+        assert_eq!(last_message(log).as_deref(), Some(expected));
+        assert_eq!(last_message("building\nerror: no policy").as_deref(), Some("error: no policy"));
     }
 }
