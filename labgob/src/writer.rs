@@ -35,7 +35,8 @@ pub(crate) fn count_encoded_bytes<T: Serialize + ?Sized>(value: &T) -> Result<us
     Ok(writer.bytes)
 }
 
-/// Returns the digest of the enum variants in a value, including any that it encodes by itself.
+/// Returns the digest of the enum variants in a value. A custom `Serialize` may call `encode` on
+/// a part of the value, and the variants in that part count too.
 #[inline]
 pub(crate) fn digest_of<T: Serialize>(value: &T) -> Result<VariantDigest, EncodeError> {
     let (result, digest) =

@@ -45,7 +45,8 @@ const INHERITED_ENV_VARS: [&str; 4] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"
 /// once per run.
 const THREADS_PREVENT_ISOLATION_NOTE: &str = "the submission's servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
-/// Why a white-box test is skipped if the suite leaves it out for a solution of another design.
+/// The reason that a report gives for a skipped white-box test. Such a test uses the internals of
+/// the guided handout, so it is not compiled for a solution that has its own design.
 const WHITE_BOX_SKIP: &str = "this test applies only to a solution from a guided handout";
 
 /// The extra time that a search of schedules gets after its time limit, to finish its current
