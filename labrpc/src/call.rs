@@ -17,7 +17,7 @@ use tarpc::context::Context;
 use tokio::{runtime::Handle, sync::oneshot, task::JoinHandle};
 
 use crate::{
-    observer::Listener,
+    observer::{Listener, record_given_up},
     server::Server,
     tasks::{self, Watched},
 };
@@ -105,7 +105,10 @@ pub(crate) type EncodedReply = Option<Vec<u8>>;
 ///
 /// Polling it drives the request through the network. If it is dropped, a new task finishes the
 /// job, because a request is not cancelled when its caller goes away.
-pub(crate) struct PendingCall(CallDriver);
+pub(crate) struct PendingCall {
+    id: u64,
+    driver: CallDriver,
+}
 
 /// The party that polls a call: its caller, a separate task, or nobody once it has finished.
 enum CallDriver {
@@ -115,13 +118,18 @@ enum CallDriver {
 }
 
 impl PendingCall {
-    pub(crate) fn new(path: impl Future<Output = EncodedReply> + Send + 'static) -> Self {
-        PendingCall(CallDriver::Caller(Box::pin(path)))
+    pub(crate) fn new(id: u64, path: impl Future<Output = EncodedReply> + Send + 'static) -> Self {
+        PendingCall { id, driver: CallDriver::Caller(Box::pin(path)) }
+    }
+
+    /// Returns a call that the network has not accepted.
+    pub(crate) fn failed() -> Self {
+        PendingCall { id: 0, driver: CallDriver::Finished }
     }
 
     /// Moves the rest of the call into its own task.
     pub(crate) fn continue_in_own_task(&mut self) {
-        self.0 = match mem::replace(&mut self.0, CallDriver::Finished) {
+        self.driver = match mem::replace(&mut self.driver, CallDriver::Finished) {
             // If the runtime has shut down, so has the network.
             CallDriver::Caller(path) => match Handle::try_current() {
                 Ok(runtime) => CallDriver::Task(runtime.spawn(path)),
@@ -142,7 +150,7 @@ impl Future for PendingCall {
             self.continue_in_own_task();
         }
         // Take the driver out, so that a call that ends with a panic is not resumed when dropped.
-        let mut driver = mem::replace(&mut self.0, CallDriver::Finished);
+        let mut driver = mem::replace(&mut self.driver, CallDriver::Finished);
         let reply = match &mut driver {
             CallDriver::Caller(path) => {
                 // A panic in the handler fails only this call and not the caller, just as it would
@@ -156,7 +164,7 @@ impl Future for PendingCall {
             CallDriver::Finished => Poll::Ready(None),
         };
         if reply.is_pending() {
-            self.0 = driver;
+            self.driver = driver;
         }
         reply
     }
@@ -164,6 +172,9 @@ impl Future for PendingCall {
 
 impl Drop for PendingCall {
     fn drop(&mut self) {
+        if !matches!(self.driver, CallDriver::Finished) {
+            record_given_up(self.id);
+        }
         self.continue_in_own_task();
     }
 }

@@ -1,17 +1,15 @@
 //! Delivers a call, following the same steps as the course's labrpc.
 
 use std::{
-    future::{poll_fn, ready},
+    future::poll_fn,
     sync::{Arc, atomic::Ordering},
     task::Poll,
     time::Duration,
 };
 
-use labgob::fields::Contents;
 use tarpc::context::Context;
 use tokio::{
     runtime::Handle,
-    sync::oneshot,
     time::{Instant, sleep, sleep_until},
 };
 
@@ -20,8 +18,8 @@ use crate::{
     constants::LIVENESS_INTERVAL,
     faults::{DeliveryDecision, FaultModes, MessageDirection},
     observer::{
-        record_arrived, record_handler_returned, record_missing_reply, record_reply_delivered,
-        record_sent,
+        RequestFields, record_arrived, record_handler_returned, record_held, record_missing_reply,
+        record_reply_delivered, record_sent,
     },
     server::Server,
     state::{KeptRequest, Shared},
@@ -35,13 +33,13 @@ pub(crate) fn send(
     end: usize,
     service: Arc<str>,
     context: Context,
-    (method, contents): (&str, Option<&dyn Contents>),
+    (method, fields): (&str, RequestFields<'_>),
     bytes: Vec<u8>,
 ) -> PendingCall {
     let (call, latency) = {
         let mut state = shared.lock_state();
         if state.closed {
-            return PendingCall::new(ready(None));
+            return PendingCall::failed();
         }
         shared.total_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         let (id, listener) = (state.calls, state.ends[end].listener.clone());
@@ -49,7 +47,7 @@ pub(crate) fn send(
         let sent_at = tasks::sender();
         let mut call =
             Call { id, name: None, end, service, context, bytes, sent_at, listener, reply: None };
-        record_sent(&state, &call, method, contents);
+        record_sent(&state, &call, method, fields);
         state.check_request_rate(&call, method);
         state.check_deadline(&call);
         call.name = state.request_name(&call, method);
@@ -58,9 +56,11 @@ pub(crate) fn send(
     };
     if let Some(listener) = &call.listener {
         listener.sends(call.id);
-        contents.into_iter().for_each(|contents| listener.asks(call.id, contents));
+        if let RequestFields::Typed(contents) = fields {
+            listener.asks(call.id, contents);
+        }
     }
-    PendingCall::new(deliver(shared.clone(), call, latency))
+    PendingCall::new(call.id, deliver(shared.clone(), call, latency))
 }
 
 /// Carries one call to its server, and the reply back.
@@ -77,8 +77,7 @@ async fn deliver_request(
     latency: Duration,
 ) -> Option<Route> {
     wait_for_link_latency(latency).await;
-    let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Request);
-    if is_dropped_while_held(held).await {
+    if is_dropped_while_held(shared, call, MessageDirection::Request, &call.bytes).await {
         return record_missing_reply(call.id, "request lost");
     }
     let (mut route, decision) = match accept_and_route(shared, call) {
@@ -255,8 +254,7 @@ async fn deliver_reply(
     reply: Vec<u8>,
 ) -> EncodedReply {
     record_handler_returned(call, true);
-    let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Reply);
-    if is_dropped_while_held(held).await {
+    if is_dropped_while_held(shared, call, MessageDirection::Reply, &reply).await {
         return record_missing_reply(call.id, "reply lost");
     }
     let (DeliveryDecision { lost, delay, .. }, latency) = {
@@ -281,7 +279,23 @@ async fn deliver_reply(
 }
 
 /// Waits for as long as the test holds this message back. Returns true if the test then drops it.
-async fn is_dropped_while_held(held: Option<oneshot::Receiver<()>>) -> bool {
+async fn is_dropped_while_held(
+    shared: &Shared,
+    call: &Call,
+    direction: MessageDirection,
+    bytes: &[u8],
+) -> bool {
+    let (delay, held) = {
+        let mut state = shared.lock_state();
+        let is_reply = direction == MessageDirection::Reply;
+        let delay =
+            state.delay.as_ref().and_then(|delay| delay(state.message(call.end, bytes, is_reply)));
+        (delay, state.release_signal_if_held(call.end, direction))
+    };
+    if let Some(delay) = delay {
+        record_held(call.id, delay);
+        sleep(delay).await;
+    }
     match held {
         Some(released) => released.await.is_err(),
         None => false,

@@ -3,7 +3,7 @@
 use std::{borrow::Borrow, fmt, marker::PhantomData, sync::Arc};
 
 use futures::FutureExt;
-use labgob::fields::Contents;
+use labgob::fields::in_words;
 use serde::{Serialize, de::DeserializeOwned};
 use tarpc::{
     RequestName,
@@ -12,7 +12,12 @@ use tarpc::{
 };
 use tokio::sync::oneshot;
 
-use crate::{delivery, state::Shared, tasks};
+use crate::{
+    delivery,
+    observer::{RequestFields, is_tracing_enabled},
+    state::Shared,
+    tasks,
+};
 
 /// A one-way endpoint for calling one server, created by
 /// [`Network::make_end`](crate::Network::make_end). Many calls can use it at the same time. Call
@@ -37,6 +42,17 @@ pub trait Carrier: Send + Sync {
     /// Sends an encoded request through the end with this number. `method` is the full name,
     /// `Service.method`. If the call fails, the sender of the returned channel is dropped.
     fn call(&self, end: u64, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>>;
+    /// Replaces [`Carrier::call`] in a traced run. `fields` describes the request, and can be passed
+    /// on to [`End::forward_described`].
+    fn call_described(
+        &self,
+        end: u64,
+        method: &str,
+        request: Vec<u8>,
+        _fields: String,
+    ) -> oneshot::Receiver<Vec<u8>> {
+        self.call(end, method, request)
+    }
     /// Returns the name of the server that this end is connected to.
     fn server_name(&self, end: u64) -> Option<String>;
 }
@@ -70,6 +86,22 @@ impl End {
         method: &str,
         request: Vec<u8>,
     ) -> impl Future<Output = Option<Vec<u8>>> + Send + use<> {
+        self.forward_described(method, request, None)
+    }
+
+    /// Like [`End::forward`], with the text that a trace shows for the request's fields.
+    ///
+    /// # Panics
+    /// Panics as [`End::forward`] does.
+    ///
+    /// # Cancel safety
+    /// Dropping the future does not withdraw the request.
+    pub fn forward_described(
+        &self,
+        method: &str,
+        request: Vec<u8>,
+        fields: Option<&str>,
+    ) -> impl Future<Output = Option<Vec<u8>>> + Send + use<> {
         if let Transport::Carrier(carrier, number) = &self.0 {
             return carrier.call(*number, method, request).map(Result::ok).left_future();
         }
@@ -81,7 +113,7 @@ impl End {
             *end,
             service_name_of(method),
             tarpc::context::current(),
-            (method, None),
+            (method, RequestFields::Text(fields)),
             request,
         )
         .right_future()
@@ -198,7 +230,7 @@ where
             .unwrap_or_else(|e| panic!("labrpc: cannot encode {}: {e}", asked.name()));
         let reply = match &self.end.0 {
             Transport::Network(shared, end) => {
-                let said: (&str, Option<&dyn Contents>) = (asked.name(), Some(&asked));
+                let said = (asked.name(), RequestFields::Typed(&asked));
                 let mut call = delivery::send(shared, *end, service, context, said, bytes);
                 drop(request);
                 if !self.is_attended {
@@ -211,7 +243,11 @@ where
                 tasks::track_rpc_call(call, sender).await
             }
             Transport::Carrier(carrier, number) => {
-                let reply = carrier.call(*number, asked.name(), bytes);
+                let reply = if is_tracing_enabled() {
+                    carrier.call_described(*number, asked.name(), bytes, in_words(&asked))
+                } else {
+                    carrier.call(*number, asked.name(), bytes)
+                };
                 drop(request);
                 reply.await.ok()
             }

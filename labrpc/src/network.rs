@@ -265,6 +265,15 @@ impl Network {
         });
     }
 
+    /// Holds every later request and reply for as long as `delay` says, while its caller waits.
+    /// `delay` is called with the network's lock held, so it must not use the network.
+    pub fn delay_by(
+        &self,
+        delay: impl Fn(Message<'_>) -> Option<Duration> + Send + Sync + 'static,
+    ) {
+        self.shared.lock_state().delay = Some(Box::new(delay));
+    }
+
     /// Releases the held messages of this end, and stops holding new ones.
     pub fn release(&self, end: impl Display) {
         let (requests, replies) =

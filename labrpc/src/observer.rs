@@ -1,6 +1,6 @@
 //! Reports each step of a call to the trace, and to the listeners with which tests check messages.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use labgob::fields::{Contents, in_words};
 use tracing::{Level, event_enabled, trace};
@@ -30,7 +30,7 @@ pub trait Listener: Send + Sync {
     fn discards(&self, _call: u64) {}
 }
 
-/// A message that has arrived.
+/// A request or a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Message<'a> {
     /// The server or client that sent it, or an empty string if the sender has no name.
@@ -46,6 +46,14 @@ pub struct Message<'a> {
 /// A callback that receives each message that arrives in a traced run.
 pub(crate) type MessageTraceCallback = Arc<dyn Fn(Message<'_>) + Send + Sync>;
 
+/// What the network knows about the fields of a request.
+#[derive(Clone, Copy)]
+pub(crate) enum RequestFields<'a> {
+    Typed(&'a dyn Contents),
+    /// The request was already encoded, and may have come with a description.
+    Text(Option<&'a str>),
+}
+
 /// Returns whether the run's messages are being traced.
 pub(crate) fn is_tracing_enabled() -> bool {
     event_enabled!(target: "labrpc", Level::TRACE)
@@ -53,15 +61,14 @@ pub(crate) fn is_tracing_enabled() -> bool {
 
 /// Records that a request was sent. This event has all the details of the call, and later events
 /// refer to it by number.
-pub(crate) fn record_sent(
-    state: &State,
-    call: &Call,
-    method: &str,
-    contents: Option<&dyn Contents>,
-) {
+pub(crate) fn record_sent(state: &State, call: &Call, method: &str, fields: RequestFields<'_>) {
     if is_tracing_enabled() {
         let (from, to) = state.sender_and_receiver_names(call.end);
-        let (bytes, says) = (call.bytes.len(), contents.map(in_words));
+        let says = match fields {
+            RequestFields::Typed(contents) => Some(in_words(contents)),
+            RequestFields::Text(text) => text.map(str::to_owned),
+        };
+        let bytes = call.bytes.len();
         trace!(target: "labrpc", topic = "NET", call = call.id, from, to, method, bytes, says, "send");
     }
 }
@@ -103,10 +110,18 @@ fn pass_to_trace_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: boo
     }
     let state = shared.lock_state();
     if let Some(reader) = &state.reader {
-        let (caller, server) = state.sender_and_receiver_names(end);
-        let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
-        reader(Message { from, to, bytes, is_reply });
+        reader(state.message(end, bytes, is_reply));
     }
+}
+
+/// Records that the test holds a request or its reply.
+pub(crate) fn record_held(call: u64, time: Duration) {
+    trace!(target: "labrpc", topic = "NET", call, ms = time.as_millis() as u64, "hold");
+}
+
+/// Records that the caller has dropped its call, as a `timeout` or a `select!` does.
+pub(crate) fn record_given_up(call: u64) {
+    trace!(target: "labrpc", topic = "NET", call, "give up");
 }
 
 /// Records why a call gets no reply, and returns `None`.

@@ -17,7 +17,7 @@ use crate::{
     call::Call,
     chooser::{Chance, Chooser, Draw},
     faults::{DeliveryDecision, FaultModes, MessageDirection},
-    observer::{Listener, MessageTraceCallback},
+    observer::{Listener, Message, MessageTraceCallback},
     pace::{self, RequestRateCounter},
     random::{Latency, NetworkRng},
     server::Server,
@@ -30,6 +30,9 @@ const USUAL_SLOW_LINK_LATENCY: Duration = Duration::from_millis(3);
 /// How long an undeliverable request takes to fail. This must not be zero, or a caller that retries
 /// would loop forever without time advancing.
 const USUAL_FAILURE_DELAY: Duration = Duration::from_millis(50);
+
+/// A callback that returns how long a message is held.
+type DelayCallback = Box<dyn Fn(Message<'_>) -> Option<Duration> + Send + Sync>;
 
 /// The state that all clones of a network share with its ends and its calls.
 pub(crate) struct Shared {
@@ -47,6 +50,7 @@ pub(crate) struct State {
     /// If set, makes the decisions that would otherwise be random.
     pub(crate) chooser: Option<Arc<dyn Chooser>>,
     pub(crate) reader: Option<MessageTraceCallback>,
+    pub(crate) delay: Option<DelayCallback>,
     pub(crate) modes: FaultModes,
     pub(crate) closed: bool,
     /// The number of requests accepted so far.
@@ -108,6 +112,7 @@ impl Shared {
             random: NetworkRng::new(seed),
             chooser: None,
             reader: None,
+            delay: None,
             modes: FaultModes::default(),
             closed: false,
             calls: 0,
@@ -179,6 +184,18 @@ impl State {
     /// Returns the names of the sender and the receiver of an end's requests, for events.
     pub(crate) fn sender_and_receiver_names(&self, end: usize) -> (&str, &str) {
         (&self.ends[end].owner, self.server_name(end).unwrap_or("nobody"))
+    }
+
+    /// Describes a request of an end, or a reply to it, for a test's callback.
+    pub(crate) fn message<'a>(
+        &'a self,
+        end: usize,
+        bytes: &'a [u8],
+        is_reply: bool,
+    ) -> Message<'a> {
+        let (caller, server) = self.sender_and_receiver_names(end);
+        let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
+        Message { from, to, bytes, is_reply }
     }
 
     /// Returns the name of the server that an end is connected to.

@@ -75,7 +75,9 @@ impl Reader for OneLineFormatter {
     }
 
     fn begin(&mut self, name: &'static str, is_list: bool) {
-        let is_bare = !is_list && self.text.is_empty();
+        // If one RPC takes an enum of all requests, only the variant says what the request is.
+        let is_inner_variant = !self.open.is_empty() && name.starts_with(char::is_uppercase);
+        let is_bare = !is_list && !is_inner_variant && self.text.is_empty();
         let is_hidden = !is_bare && !self.begin_next_part(name);
         if !is_bare && !is_hidden {
             self.text.push(if is_list { '[' } else { '(' });
@@ -131,6 +133,17 @@ mod tests {
         struct NotLeader;
         assert_eq!(in_words(&Err::<(), _>(NotLeader)), "Err=\"NotLeader\"");
         assert_eq!(in_words(&Ok::<(), NotLeader>(())), "Ok=-");
+    }
+
+    #[test]
+    fn a_variant_inside_a_request_keeps_its_name() {
+        #[derive(Serialize)]
+        enum Nested {
+            Execute { command: Box<Nested> },
+            Freeze { shard: u64 },
+        }
+        let command = Box::new(Nested::Freeze { shard: 3 });
+        assert_eq!(in_words(&Nested::Execute { command }), "Freeze(shard=3)");
     }
 
     /// Checks that a message is easy to read, using one with every kind of field and with lists

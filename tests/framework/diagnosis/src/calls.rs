@@ -56,9 +56,10 @@ pub(super) struct Attempt<'a> {
     pub(super) delivered: Option<Moment>,
     /// When the reply left the server.
     pub(super) replied: Option<Moment>,
-    /// When the client got the reply, or learned that there is none.
+    /// When the client got the reply, learned that there is none, or gave up.
     pub(super) ended: Option<Moment>,
     is_returned: bool,
+    is_given_up: bool,
     is_duplicated: bool,
 }
 
@@ -69,6 +70,9 @@ impl<'a> Attempt<'a> {
         let says = |event: usize| trace.events[event].text(Name::Says).unwrap_or_default();
         // The reply to a duplicate may leave after the client has got the first reply.
         let replied = message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
+        // A test that fails may drop the call itself, at the very end.
+        let end = trace.events.last().map_or(0, |last| last.micros());
+        let given_up = message.given_up.filter(|&at| moment(at).micros < end);
         Attempt {
             to: message.to,
             at: moment(message.sent),
@@ -77,8 +81,9 @@ impl<'a> Attempt<'a> {
             reply: replied.map_or("", says),
             delivered: None,
             replied: replied.map(moment),
-            ended: message.returned.or(message.dropped).map(moment),
-            is_returned: message.returned.is_some(),
+            ended: given_up.or(message.returned).or(message.dropped).map(moment),
+            is_returned: message.returned.is_some() && given_up.is_none(),
+            is_given_up: given_up.is_some(),
             is_duplicated: message.is_duplicated,
         }
     }
@@ -86,6 +91,15 @@ impl<'a> Attempt<'a> {
     /// Returns when the reply reached the client.
     pub(super) fn reply_received_at(&self) -> Option<Moment> {
         self.ended.filter(|_| self.is_returned)
+    }
+
+    /// Says why the client has no reply.
+    pub(super) fn describe_missing_reply(&self) -> &'static str {
+        if self.is_given_up {
+            "the caller gives up waiting for a reply"
+        } else {
+            "no reply arrives"
+        }
     }
 
     /// Returns an upper bound on how often the request reached a handler.
@@ -233,7 +247,10 @@ impl<'a> Call<'a> {
         let answer = self.answer.as_ref()?;
         let ended =
             self.attempts.iter().filter(|attempt| attempt.ended.is_some_and(|at| at < answer.at));
-        ended.max_by_key(|attempt| attempt.ended).filter(|attempt| attempt.is_returned)
+        // A clerk that asks several servers at once drops the other calls when it gets its answer.
+        let order =
+            |attempt: &&Attempt<'_>| attempt.ended.map(|at| (at.micros, !attempt.is_given_up, at));
+        ended.max_by_key(order).filter(|attempt| attempt.is_returned)
     }
 
     /// Returns the server whose reply completed the call.
@@ -309,8 +326,14 @@ impl<'a> Call<'a> {
             gid_of(first.to).map_or("the servers".to_owned(), |gid| format!("group {gid}"));
         let refused = attempts.iter().filter(|attempt| attempt.is_returned).count();
         let open = attempts.iter().filter(|attempt| attempt.ended.is_none()).count();
-        let lost = attempts.len() - refused - open;
-        let parts = [(refused, "refused"), (lost, "without a reply"), (open, "still open")];
+        let given_up = attempts.iter().filter(|attempt| attempt.is_given_up).count();
+        let lost = attempts.len() - refused - open - given_up;
+        let parts = [
+            (refused, "refused"),
+            (lost, "without a reply"),
+            (given_up, "given up"),
+            (open, "still open"),
+        ];
         let parts = parts.into_iter().filter(|(count, _)| *count > 0);
         let parts: Vec<String> = parts.map(|(count, what)| format!("{count} {what}")).collect();
         let until = match attempts.len() {

@@ -234,7 +234,7 @@ impl<'a> Evidence<'a> {
                 let (server, at) = (server_name(attempt.to), attempt.ended.unwrap_or(entry.at));
                 let outcome = match attempt.reply_received_at() {
                     Some(_) => format!("{server} replies {}", shorten_and_quote(attempt.reply)),
-                    None => format!("no reply arrives from {server}"),
+                    None => format!("{} from {server}", attempt.describe_missing_reply()),
                 };
                 findings.add_line(at, format!("{outcome}, and the clerk tries again"));
             }

@@ -28,6 +28,8 @@ pub struct Message<'a> {
     pub returned: Option<usize>,
     /// The event at which the caller learns that there is no reply.
     pub dropped: Option<usize>,
+    /// The event at which the caller drops the call. It then sees neither a reply nor a failure.
+    pub given_up: Option<usize>,
 }
 
 impl Message<'_> {
@@ -78,6 +80,7 @@ impl<'a> Messages<'a> {
                     EventKind::Replies { .. } => message.replied = Some(at),
                     EventKind::Returns { .. } => message.returned = Some(at),
                     EventKind::Drops { .. } => message.dropped = Some(at),
+                    EventKind::GivesUp { .. } => message.given_up = Some(at),
                     _ => {}
                 }
             }

@@ -14,6 +14,7 @@ use crate::{
         EventFieldType, EventPresentation, Fields, FoldSummarizer, FoldingEffect::*, Importance::*,
         Lane::*, Wording::By, events,
     },
+    truncate_with_ellipsis,
 };
 
 events! {
@@ -105,7 +106,11 @@ events! {
         /// The reply leaves the server.
         Replies { call: u64 } = "reply", lane: Receiver, line: "#{call} reply → {from}[: {says}]";
         /// The reply has reached the caller.
-        Returns { call: u64, bytes: u64 = 0 } = "return", lane: Sender, line: "#{call} ← {to}";
+        Returns { call: u64, bytes: u64 = 0 } = "return", lane: Sender, line: "#{call} ← {to}[, {unawaited}]";
+        /// The test holds the request or its reply, while the caller waits.
+        IsHeld { call: u64 } = "hold", lane: Sender, line: "#{call} is held for {ms} ms";
+        /// The caller drops the call, for example after a timeout. The request is not withdrawn.
+        GivesUp { call: u64 } = "give up", lane: Sender, line: "#{call} gives up waiting for {to}";
         /// The caller gets no reply.
         Drops { call: u64, why: &'a str } = "drop", lane: Sender, line: "#{call} ✗ {why}";
         /// A server sends more requests than any solution needs.
@@ -239,15 +244,23 @@ fn describe_vote(event: &Event) -> Option<String> {
 
 /// Describes a client's call or its result.
 fn describe_client_event(event: &Event) -> Option<String> {
-    match event.kind() {
+    /// Some tests pad their values to fill a log.
+    const VALUE_CHARACTERS_MAX: usize = 48;
+    let line = match event.kind() {
         EventKind::Calls { client, op, key, value } => {
-            Some(format!("{client} calls {}", format_operation(op, key, value)))
+            format!("{client} calls {}", format_operation(op, key, value))
         }
         EventKind::IsAnswered { client, op, key, output } => {
-            Some(format!("{client} is answered: {}", format_operation_with_result(op, key, output)))
+            format!("{client} is answered: {}", format_operation_with_result(op, key, output))
         }
-        _ => None,
-    }
+        _ => return None,
+    };
+    // Every second part is a quoted value.
+    let shorten = |(position, part): (usize, &str)| match position % 2 {
+        1 => truncate_with_ellipsis(part, VALUE_CHARACTERS_MAX),
+        _ => part.to_owned(),
+    };
+    Some(line.split('\'').enumerate().map(shorten).collect::<Vec<_>>().join("'"))
 }
 
 /// Describes a process's RPC with its outcome, and with its duration unless that is short.

@@ -67,6 +67,7 @@ impl Event {
         let line = self.fill_template(row.line, &|field| match field {
             "from" => Some(from.to_owned()),
             "to" => Some(to.to_owned()),
+            "unawaited" => message.given_up.map(|_| "but nobody awaits this reply".to_owned()),
             _ => self.field_as_text(field),
         });
         Some((if row.lane == Lane::Sender { from } else { to }, line.filter(|_| !from.is_empty())?))
@@ -180,6 +181,35 @@ mod tests {
 
     fn event(fields: Value) -> Event {
         Event { line: 1, fields: serde_json::from_value(fields).expect("an object") }
+    }
+
+    #[test]
+    fn a_reply_is_marked_if_its_caller_has_given_up() {
+        let step = |name| {
+            event(
+                json!({"topic": "NET", "event": name, "call": 1, "from": "a", "to": "b", "method": "m"}),
+            )
+        };
+        let line_of_reply = |names: &[&'static str]| {
+            let events: Vec<_> = names.iter().copied().map(step).collect();
+            let message = crate::Messages::new(&events).list[0];
+            step("return").message_line(&message).expect("the sender has a name").1
+        };
+        assert_eq!(line_of_reply(&["send", "return"]), "#1 ← b");
+        assert_eq!(
+            line_of_reply(&["send", "give up", "return"]),
+            "#1 ← b, but nobody awaits this reply"
+        );
+    }
+
+    #[test]
+    fn a_padded_value_is_shortened() {
+        let op = format!("put('k', '{:.<250}', '1')", "v2");
+        let call = json!({"topic": "CLIENT", "event": "call", "client": "c", "op": op, "key": ""});
+        assert_eq!(
+            event(call).log_line(),
+            format!("CLIENT c calls put('k', '{:.<48}…', '1')", "v2")
+        );
     }
 
     /// Students can emit their own events, with any topic and any fields.

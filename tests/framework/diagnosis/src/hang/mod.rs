@@ -381,8 +381,9 @@ impl<'e> HangInvestigation<'e> {
 
     /// Returns a phrase that gives a message's reply, or states that there is none.
     fn describe_outcome(&self, message: &Message<'_>) -> String {
+        let remark = if message.given_up.is_some() { ", but nobody awaits it" } else { "" };
         self.format_reply(message)
-            .map_or("it gets no reply".to_owned(), |reply| format!("the reply is {reply}"))
+            .map_or("it gets no reply".to_owned(), |reply| format!("the reply is {reply}{remark}"))
     }
 
     /// Diagnoses a request that has arrived at a server but is never answered.

@@ -105,7 +105,7 @@ impl Evidence<'_> {
         findings.add_line(call.at, format!("{name} calls {}", call.op));
         let reply = |attempt: &Attempt<'_>| match attempt.reply_received_at() {
             Some(_) => format!("the reply is {}", shorten_and_quote(attempt.reply)),
-            None => "no reply arrives".to_owned(),
+            None => attempt.describe_missing_reply().to_owned(),
         };
         for write in self.configuration_writes(call).into_iter().rev().take(2) {
             findings.add_line(

@@ -158,7 +158,11 @@ impl Evidence<'_> {
     fn describe_earlier_attempt(attempt: &Attempt<'_>, findings: &mut Findings) {
         let text = match (attempt.delivered, attempt.reply_received_at()) {
             (None, _) => "an attempt gets no reply".to_owned(),
-            (_, None) => format!("an attempt has reached {}, but no reply arrives", attempt.to),
+            (_, None) => format!(
+                "an attempt has reached {}, but {}",
+                attempt.to,
+                attempt.describe_missing_reply()
+            ),
             _ => {
                 let reply = shorten_and_quote(attempt.reply);
                 format!("an attempt has reached {}, which replies {reply}", attempt.to)

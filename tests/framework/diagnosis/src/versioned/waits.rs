@@ -91,9 +91,11 @@ impl Evidence<'_> {
             recent.iter().rfind(|one| Some(one.to) == leader && one.reply_received_at().is_some());
         // The leader is unknown if the solution's Raft messages are not recognised.
         let any_answered = || recent.iter().rfind(|one| one.reply_received_at().is_some());
-        let reply = answered.or_else(any_answered).map_or("no reply arrives".to_owned(), |one| {
-            format!("{} replies {}", one.to, shorten_and_quote(one.reply))
-        });
+        let reply = answered
+            .or_else(any_answered)
+            .map_or(recent[0].describe_missing_reply().to_owned(), |one| {
+                format!("{} replies {}", one.to, shorten_and_quote(one.reply))
+            });
         findings.add_line(self.end, format!("the {who} keeps asking group {gid}; {reply}"));
         findings.blocked.extend(leader.filter(|_| answered.is_none()).map(str::to_owned));
         let down = self.down_since(gid);

@@ -10,8 +10,8 @@ const NO_LANE: i64 = -1;
 
 /// The messages of a run as columns, each with one element per message. Events are identified by
 /// their index in time order. `send` is the offset from the previous message's `send`. `deliver`,
-/// `reply`, `back` and `lost` are offsets from the message's own `send`, where 0 means that there
-/// is no such event.
+/// `reply`, `back`, `lost` and `abandoned` are offsets from the message's own `send`, where 0 means
+/// that there is no such event.
 #[derive(Default, Serialize)]
 pub(super) struct Messages {
     pub(super) send: Vec<usize>,
@@ -19,6 +19,7 @@ pub(super) struct Messages {
     pub(super) reply: Vec<usize>,
     pub(super) back: Vec<usize>,
     pub(super) lost: Vec<usize>,
+    pub(super) abandoned: Vec<usize>,
     pub(super) from: Vec<i64>,
     pub(super) to: Vec<i64>,
     pub(super) method: Vec<usize>,
@@ -53,6 +54,7 @@ impl Messages {
             columns.reply.push(later(message.replied));
             columns.back.push(later(message.returned));
             columns.lost.push(later(message.dropped));
+            columns.abandoned.push(later(message.given_up));
             columns.from.push(lane(from));
             columns.to.push(lane(to));
             columns.method.push(strings.intern(text(Some(sent), Name::Method)));

@@ -19,7 +19,7 @@ const element = (id) => document.getElementById(id);
  * @typedef {[term: number, role: number, vote: number, commit: number, log: number]} State
  * @typedef {Record<"t" | "line" | "row", number[]>} Events
  * @typedef {Record<"topic" | "lane" | "state" | "name" | "label" | "detail", number>} Row
- * @typedef {Record<"send" | "deliver" | "reply" | "back" | "lost" | "from" | "to" | "method" | "bytes" | "says" | "answer" | "why" | "way" | "number", number[]>} Messages
+ * @typedef {Record<"send" | "deliver" | "reply" | "back" | "lost" | "abandoned" | "from" | "to" | "method" | "bytes" | "says" | "answer" | "why" | "way" | "number", number[]>} Messages
  * @typedef {{ part: string, test: string, seed: string, clock: string, broken: number[], lanes: Lane[], topics: string[], strings: string[],
  *   events: Events, rows: Row[], states: State[], messages: Messages, spans: Span[], operations: Operation[], failure: number | null,
  *   suspects: { at: number, why: string }[], folds: { from: number, to: number, text: string }[], history: string | null }} Run
@@ -99,7 +99,8 @@ function loadRunData(page) {
 /** @type {(columns: Messages) => Messages} */
 function withAbsoluteEventIndexes(columns) {
   const send = [...runningTotals(columns.send)], later = (column) => column.map((far, m) => (far ? send[m] + far : -1));
-  return { ...columns, send, deliver: later(columns.deliver), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost) };
+  return { ...columns, send, deliver: later(columns.deliver), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost),
+    abandoned: later(columns.abandoned) };
 }
 
 // Returns the running totals of a column. Columns are stored as differences, which makes the page
@@ -152,7 +153,7 @@ const lowerBound = (column, value) => firstIndexWhereFalse(column.length, (at) =
 // drawn as the ends of arrows, and have no mark of their own.
 function flagMessageSteps() {
   const result = new Uint8Array(COUNT);
-  for (const column of [messages.send, messages.deliver, messages.reply, messages.back, messages.lost]) {
+  for (const column of [messages.send, messages.deliver, messages.reply, messages.back, messages.lost, messages.abandoned]) {
     for (const at of column) if (at >= 0) result[at] = 1;
   }
   const netTopicIndex = data.topics.indexOf("NET");

@@ -66,7 +66,7 @@ function messageLines(m) {
   const laneName = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
   /** @type {[string, number[]][]} */
   const messageSteps = [["sent", messages.send], ["delivered", messages.deliver], ["answered", messages.reply], ["returned", messages.back],
-    [`LOST (${strings[messages.why[m]]}); reported to the caller`, messages.lost]];
+    [`LOST (${strings[messages.why[m]]}); reported to the caller`, messages.lost], ["NOT AWAITED; the caller gave up", messages.abandoned]];
   const times = messageSteps.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${formatSeconds(ev.t[column[m]])}`);
   const answer = strings[messages.answer[m]] && `answer: ${strings[messages.answer[m]]}`;
   return [`${laneName(messages.from[m])} → ${laneName(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
