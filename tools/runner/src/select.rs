@@ -228,10 +228,12 @@ fn match_within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize>
         .collect()
 }
 
-/// Returns the indices of the tests whose Rust function `pattern` names. Fixtures never match.
+/// Returns the indices of the tests whose Rust function `pattern` names. Fixtures and aliases
+/// never match.
 fn match_by_function_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     let wanted = last_segment(pattern);
-    indices_where(all, |case| case.kind != TestKind::Fixture && case.function_name() == wanted)
+    let is_candidate = |case: &TestCase| !matches!(case.kind, TestKind::Fixture | TestKind::Alias);
+    indices_where(all, |case| is_candidate(case) && case.function_name() == wanted)
 }
 
 /// Matches a regular expression. As with `go test -run` and Cargo, the expression may match

@@ -16,6 +16,9 @@ pub enum TestKind {
     Threaded,
     /// Our own test, in addition to the official ones. Listed by `lab list --extra`.
     Extra,
+    /// The name of a deleted extra test, which now runs the test that has replaced it. It runs only
+    /// if a command or a policy names it.
+    Alias,
     /// A question from the lectures, reproduced in a run and checked. `lab scenario` shows it.
     /// Otherwise it is treated like [`TestKind::Extra`].
     Scenario,
@@ -41,6 +44,7 @@ impl TestKind {
             TestKind::Official => "official",
             TestKind::Threaded => "threaded",
             TestKind::Extra => "extra",
+            TestKind::Alias => "alias",
             TestKind::Scenario => "scenario",
             TestKind::World => "world",
             TestKind::Fixture => "fixture",

@@ -77,7 +77,10 @@ pub(super) fn renamed_extra_tests(all: &[Case]) -> Vec<Case> {
     };
     let steps: Vec<_> = lab_of_part("2A").steps().map(with_new_name).collect();
     let extra = all.iter().filter(|case| {
-        matches!(case.about.kind, TestKind::Extra | TestKind::Threaded | TestKind::World)
+        matches!(
+            case.about.kind,
+            TestKind::Extra | TestKind::Alias | TestKind::Threaded | TestKind::World
+        )
     });
     let renamed = extra.map(|case| {
         let TestCase { part, name, title, kind, .. } = case.about;

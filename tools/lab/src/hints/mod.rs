@@ -214,7 +214,7 @@ fn list_extra_tests(found: &[TestCase]) -> String {
         |part: &str, name: &str| found.iter().any(|case| case.part == part && case.name == name);
     let list: String = ours::all(&root)
         .iter()
-        .filter(|test| complete.contains(&group(&test.part, &test.name)))
+        .filter(|test| !test.is_alias && complete.contains(&group(&test.part, &test.name)))
         // A test that is extra in one edition may be official in another.
         .filter(|test| !is_official(&test.part, &test.name))
         .map(ours::ExtraTest::summary)

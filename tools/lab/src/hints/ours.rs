@@ -14,7 +14,7 @@ use runner::workspace;
 use super::{step_of, text::wrap_and_indent};
 
 /// The kinds of test in a table of `cases!` that have such a hint.
-const KINDS: [&str; 3] = ["Extra", "Threaded", "Scenario"];
+const KINDS: [&str; 4] = ["Extra", "Alias", "Threaded", "Scenario"];
 
 /// The labels that begin a paragraph of a test's doc comment, each with the label that is printed.
 const LABELS: [(&str, &str); 3] =
@@ -26,6 +26,8 @@ pub(super) struct ExtraTest {
     pub(super) part: String,
     pub(super) name: String,
     function: String,
+    /// Whether this is only a former name of the test that has this function.
+    pub(super) is_alias: bool,
     /// The file that lists the test.
     list: PathBuf,
 }
@@ -41,6 +43,7 @@ impl ExtraTest {
             part: part.to_owned(),
             name: name.to_owned(),
             function: function.to_owned(),
+            is_alias: kind == "Alias",
             list: list.to_owned(),
         })
     }
@@ -64,7 +67,7 @@ impl ExtraTest {
         };
         let mut segments = pattern.rsplit('/');
         let asked = segments.next().and_then(|last| last.rsplit(':').next()).unwrap_or_default();
-        (self.name == asked || self.function == asked) && segments.all(selects)
+        (self.name == asked || self.function == asked && !self.is_alias) && segments.all(selects)
     }
 
     /// Formats the whole hint, or returns `None` if the test has no doc comment.
