@@ -142,8 +142,9 @@ impl StepProgress {
     /// Returns how a milestone is shown once it does not hold the learner back.
     pub fn mark_of(&self, milestone: &Milestone) -> Mark {
         let rules = milestone.rules.iter().filter(|rule| rule.purpose != Purpose::Advice);
-        let official = self.official_tests().filter(|_| milestone.is_last_of(self.step));
-        let mut tests = self.records_of(rules).into_iter().flatten().chain(official);
+        let of_step = self.official_tests().chain(self.other_extra_tests());
+        let of_step = of_step.filter(|_| milestone.is_last_of(self.step));
+        let mut tests = self.records_of(rules).into_iter().flatten().chain(of_step);
         Mark::of(self.step, milestone, &self.skipped, tests.any(|test| test.is_unproven))
     }
 
@@ -165,14 +166,16 @@ impl StepProgress {
     }
 
     fn standing_of_other_extra_tests(&self) -> Standing {
-        let of_rules = self.records_of(milestones_of(self.step).iter().flat_map(|it| it.rules));
-        let fails = self.tests.iter().any(|test| {
-            test.official_count.is_none()
-                && !of_rules.contains(&Some(test))
-                && test.has_failing_seed()
-        });
+        let fails = self.other_extra_tests().any(TestRecord::has_failing_seed);
         let is_open = fails && !self.is_skipped(&extra_tests_id(self.step));
         if is_open { Standing::Open } else { Standing::Passes }
+    }
+
+    /// Returns the records of the extra tests that no rule names.
+    fn other_extra_tests(&self) -> impl Iterator<Item = &TestRecord> {
+        let of_rules = self.records_of(milestones_of(self.step).iter().flat_map(|it| it.rules));
+        let extra = self.tests.iter().filter(|test| test.official_count.is_none());
+        extra.filter(move |test| !of_rules.contains(&Some(test)))
     }
 
     /// Returns whether every official test passed or was skipped in its last run, with any code.

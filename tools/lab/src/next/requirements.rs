@@ -3,7 +3,7 @@
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use progress::{extra_tests_id, official_tests_id};
 use protocol::{
-    FailureKind, JudgedRule, Judgement, TestCase, TestKind,
+    JudgedRule, Judgement, TestCase, TestKind,
     course::{Lab, Step, lab_of_part},
 };
 use runner::suites;
@@ -85,6 +85,10 @@ impl Subject {
     pub(super) fn is_rule(self) -> bool {
         matches!(self, Self::Rule(_))
     }
+
+    pub(super) fn is_advice(self) -> bool {
+        matches!(self, Self::Rule(rule) if rule.purpose == Purpose::Advice)
+    }
 }
 
 /// Returns whether the test is one of those that decide whether its step passes.
@@ -159,19 +163,10 @@ pub(crate) fn ignores_advice(case: &TestCase, run: &JobOutcome) -> bool {
 
 /// Returns whether a failed run is only reported, and holds nobody back.
 ///
-/// Besides advice, that is a failed check in one of Raft's extra tests that have no rule. Invariants
-/// and the referee judge Raft's safety, so such a check may only have run out of time, for example
-/// because quick backing up comes in a later part. A service's checks also judge its results.
+/// Besides advice, that is a missed deadline in an extra test that has no rule. Correct code may be
+/// too slow for such a test, for example because quick backing up comes in a later part.
 pub(crate) fn is_tolerated(case: &TestCase, run: &JobOutcome) -> bool {
-    // A violated invariant has no location in a test.
-    let is_own_check = run
-        .record
-        .failure
-        .as_ref()
-        .is_some_and(|failure| failure.kind == FailureKind::Check && !failure.file.is_empty());
-    let may_be_slow = is_own_check
-        && run.record.judgement == Judgement::OtherFailure
-        && lab_of_part(case.part).solution == "raft"
+    let may_be_slow = run.record.judgement == Judgement::MissedDeadline
         && !is_official(case)
         && position_of_rule(case).is_none();
     may_be_slow || ignores_advice(case, run)

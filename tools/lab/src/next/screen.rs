@@ -219,7 +219,10 @@ pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> St
         match unmet.broken_rule() {
             Some(_) if is_shown(unmet.place) => text += &format!("\n{story}"),
             Some(_) => {}
-            None => text += &format!("\nThis proves no rule broken, so you may go on.\n{story}"),
+            None => {
+                text +=
+                    &format!("\nThis run has only missed a deadline, so you may go on.\n{story}")
+            }
         }
     }
     text

@@ -3,9 +3,9 @@
 //! A test judges a rule only after it has seen the rule's situation come about. Any failure at
 //! another time names no rule, and neither does a panic, a hang or the time limit.
 
-use std::fmt::Display;
+use std::{fmt::Display, panic::Location};
 
-use protocol::{JudgedRule, Judgement};
+use protocol::{FailureKind, JudgedRule, Judgement};
 
 use super::Sim;
 use crate::checks::Proof;
@@ -25,6 +25,7 @@ pub(super) struct Judging {
     next_id: u64,
     has_judged_own_rule: bool,
     broken: Option<JudgedRule>,
+    has_only_missed_deadline: bool,
     pub(super) skip_reason: Option<String>,
     /// What the test has last said about the situation.
     pub(super) narration: Option<String>,
@@ -84,6 +85,15 @@ impl Sim {
         self.check(holds, message);
     }
 
+    /// Fails the run because something has not happened in time, although nothing wrong has
+    /// happened. In an extra test without a rule, such a failure holds no learner back.
+    pub fn miss_deadline_at(&self, message: impl Display, at: &Location<'_>) -> ! {
+        if self.failure().is_none() && !self.checks().has_violation() {
+            self.shared.notes.lock().judging.has_only_missed_deadline = true;
+        }
+        self.fail_at(FailureKind::Check, message, at)
+    }
+
     /// Chooses one of `count` variants of a script. Consecutive seeds take them in turn, so the four
     /// runs of `make next` try all of them if there are at most four.
     pub fn variant(&self, count: usize) -> usize {
@@ -129,7 +139,11 @@ impl Sim {
     pub(crate) fn judgement(&self, has_failed: bool) -> Judgement {
         let judging = &self.shared.notes.lock().judging;
         if has_failed {
-            return judging.broken.clone().map_or(Judgement::OtherFailure, Judgement::Broken);
+            return match &judging.broken {
+                Some(rule) => Judgement::Broken(rule.clone()),
+                None if judging.has_only_missed_deadline => Judgement::MissedDeadline,
+                None => Judgement::OtherFailure,
+            };
         }
         match &judging.skip_reason {
             Some(reason) => Judgement::NotArranged(reason.clone()),
@@ -142,8 +156,6 @@ impl Sim {
 #[cfg(test)]
 mod tests {
     use std::panic::{AssertUnwindSafe, catch_unwind};
-
-    use protocol::FailureKind;
 
     use super::*;
 
@@ -191,6 +203,18 @@ mod tests {
             sim.fail("");
         });
         assert_eq!(after_panic, Judgement::OtherFailure);
+    }
+
+    #[test]
+    fn a_missed_deadline_hides_neither_a_broken_rule_nor_a_violation() {
+        let miss: fn(&Sim) = |sim| sim.miss_deadline_at("", Location::caller());
+        assert_eq!(judgement_of(miss), Judgement::MissedDeadline);
+        assert_eq!(judgement_within(Sim::judge_rule, miss), BROKEN);
+        let after_violation = judgement_of(|sim| {
+            elect_two_leaders(sim);
+            miss(sim);
+        });
+        assert_eq!(after_violation, Judgement::OtherFailure);
     }
 
     #[test]

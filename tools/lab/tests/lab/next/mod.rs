@@ -114,16 +114,21 @@ fn a_part_is_not_finished_while_a_quick_extra_test_proves_a_bug() {
     assert!(workspace.progress().status().passes());
     assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Open);
     workspace.expect(0, "next 2A --skip=extra-tests-2A");
-    workspace.edit(RAFT, &source("TestOther2A:*", "fail_in_set_up"));
+    workspace.edit(RAFT, &source("TestOther2A:*", "miss_deadline"));
     assert_contains_all(
         &workspace.expect(0, "next 2A"),
-        &["milestones reached", "TEST=TestOther2A"],
+        &["not fully checked", "only missed a deadline", "TEST=TestOther2A"],
     );
     assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Passes);
-    workspace.edit(RAFT, &source("TestOther2A:*", "panic"));
-    workspace.expect(1, "next 2A");
+    for result in ["fail_in_set_up", "panic"] {
+        workspace.edit(RAFT, &source("TestOther2A:*", result));
+        workspace.expect(1, "next 2A");
+    }
     workspace.edit(RAFT, &source("TestOther2A:*", "skip"));
-    assert_contains_all(&workspace.expect(0, "next 2A"), &["milestones reached"]);
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["Not checked", "`TestOther2A`"]);
+    let progress = workspace.progress();
+    let last = milestones::milestones_of(progress.step).last().expect("the part has milestones");
+    assert_eq!(progress.mark_of(last), progress::Mark::Unchecked);
 }
 
 #[test]

@@ -198,6 +198,7 @@ fn tail_of_suite() -> String {
         ("fail", json!({"failure": check, "judgement": Judgement::Broken(JudgedRule::Own)})),
         ("break_first_rule", json!({"failure": check, "judgement": Judgement::Broken(first_rule)})),
         ("fail_in_set_up", json!({"failure": check})),
+        ("miss_deadline", json!({"failure": check, "judgement": Judgement::MissedDeadline})),
         ("warn", json!({"failure": check, "broken_rule": "RequestVote 2"})),
         ("panic", json!({"failure": failure(FailureKind::Panic, "index out of bounds", RAFT)})),
         ("todo", json!({"failure": failure(FailureKind::Panic, "not yet implemented", RAFT)})),
