@@ -136,6 +136,17 @@ impl Sim {
             .map_or(Duration::ZERO, |scheduler| scheduler.allow_faults(allowed))
     }
 
+    /// Waits for `limit`, and then for as long as the delays of a schedule or a search can have held
+    /// a call up. This is the time limit of a call in a bounded scenario.
+    pub async fn sleep_beyond_delays(&self, limit: Duration) {
+        /// No search reaches this many faults in a service.
+        const DELAYS_MAX: u32 = 5;
+        tokio::time::sleep(limit).await;
+        if let Some(scheduler) = &self.shared.scheduler {
+            tokio::time::sleep(DELAYS_MAX * scheduler.longest_delay()).await;
+        }
+    }
+
     /// Declares that the rest of the test repeats earlier steps. From now on, a search injects
     /// faults only into runs that have already had one, because a first fault here would only
     /// repeat an earlier one slightly later.

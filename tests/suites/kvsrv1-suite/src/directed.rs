@@ -68,7 +68,14 @@ impl Tester {
     /// Awaits `steps` while `lab explore` may inject faults, and then waits for delayed messages.
     pub async fn with_explored_faults(&self, allowed: AllowedFaults, steps: impl Future) {
         self.sim().allow_faults(allowed);
-        self.expect_return("a call", steps).await;
+        tokio::select! {
+            biased;
+            _ = steps => {}
+            () = self.sim().sleep_beyond_delays(CALL_TIME_LIMIT) => {
+                let message = format!("a call has not returned within {CALL_TIME_LIMIT:?}");
+                self.sim().fail_with_symptom(Symptom::Waiting, message)
+            }
+        }
         sleep(self.sim().allow_faults(AllowedFaults::None)).await;
     }
 }

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
-use tokio::time::timeout;
 
 use super::{config::Config, script::ScriptedController};
 
@@ -18,8 +17,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// polls for the next configuration, which is 100 ms in the course.
 const PAUSE_BETWEEN_CHANGES: Duration = Duration::from_millis(50);
 
-/// How long a client may wait. No fault lasts longer than a second, and no group needs this long to
-/// recover from two faults.
+/// How long a client may wait, apart from delayed messages. No outage lasts longer than a second,
+/// and no group needs this long to recover from two.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Goal: a shard arrives complete, exactly once, and with its session table.
@@ -86,13 +85,14 @@ async fn check_no_write_is_lost(sim: &Sim, cfg: &Config) {
 /// Awaits a client's call, and fails after `CLIENT_TIMEOUT` rather than waiting for the test's time
 /// limit.
 async fn with_timeout<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
-    let answer = timeout(CLIENT_TIMEOUT, call).await;
-    answer.unwrap_or_else(|_| {
-        sim.fail_with_symptom(
+    tokio::select! {
+        biased;
+        answer = call => answer,
+        () = sim.sleep_beyond_delays(CLIENT_TIMEOUT) => sim.fail_with_symptom(
             Symptom::Waiting,
             format!("a client has no answer after {} s", CLIENT_TIMEOUT.as_secs()),
-        )
-    })
+        ),
+    }
 }
 
 fn end_all_faults(cfg: &Config) {

@@ -18,7 +18,7 @@ use protocol::{
     schedule::{Decision, Schedule, ScheduleAction},
 };
 
-use crate::lock::Lock;
+use crate::{lock::Lock, slow_peers::group_of};
 
 pub use self::timetable::{TimedAction, TimedActionKind};
 use self::{played::FollowedSchedule, search::ScheduleSearch};
@@ -77,6 +77,12 @@ fn longest_delay(decisions: &[Decision]) -> Duration {
         .iter()
         .filter(|decision| matches!(decision.verb, ScheduleAction::Waits | ScheduleAction::Again));
     late.map(|decision| decision.time).max().unwrap_or_default()
+}
+
+/// Returns whether a request, such as `get 1 from client 0 to 2`, comes from outside its group.
+fn crosses_groups(request: &str) -> bool {
+    let link = request.split_once(" from ").and_then(|(_, link)| link.split_once(" to "));
+    link.is_some_and(|(from, to)| group_of(from) != group_of(to))
 }
 
 /// Parses the text of a schedule for a run to follow.
@@ -224,13 +230,18 @@ impl Scheduler {
     /// Allows these faults from now on. Returns how long it takes for all delayed messages to
     /// arrive.
     pub(crate) fn allow_faults(&self, allowed: AllowedFaults) -> Duration {
+        if let SchedulerMode::Searched(search) = &self.mode {
+            search.allow_faults(allowed);
+        }
+        self.longest_delay()
+    }
+
+    /// Returns the longest delay that the schedule has, or that the search has injected so far.
+    pub(crate) fn longest_delay(&self) -> Duration {
         match &self.mode {
             SchedulerMode::Noted { .. } => Duration::ZERO,
             SchedulerMode::Played(played) => played.longest_delay(),
-            SchedulerMode::Searched(search) => {
-                search.allow_faults(allowed);
-                search.longest_delay()
-            }
+            SchedulerMode::Searched(search) => search.longest_delay(),
         }
     }
 
@@ -328,7 +339,8 @@ impl labrpc::Chooser for Scheduler {
                         false if about.contains(" from client ") => search::CLIENT_REQUEST_FAULTS,
                         false => search::REQUEST_FAULTS,
                     };
-                    search.fork_for_each_fault(&about, faults);
+                    let timeout = crosses_groups(request).then_some(search::TIMEOUT_FAULT);
+                    search.fork_for_each_fault(&about, &[faults, timeout.as_slice()].concat());
                 }
                 match search.listed_duration(&about, verb) {
                     None if verb == ScheduleAction::Takes => {

@@ -60,6 +60,8 @@ const LONG_DELAY_MS: u64 = 800;
 /// A delay long enough for other requests to be answered, but too short for a waiting caller to
 /// time out.
 const SHORT_DELAY_MS: u64 = 300;
+/// A delay that outlasts the usual timeouts of clerks, controllers and shard transfers.
+const TIMEOUT_DELAY_MS: u64 = 7000;
 /// An outage long enough for the other servers to elect a leader and make progress.
 const LONG_OUTAGE_MS: u64 = 1000;
 
@@ -80,6 +82,9 @@ pub(super) const CLIENT_REQUEST_FAULTS: FaultChoices = &[
 /// The faults that a search tries on a reply.
 pub(super) const REPLY_FAULTS: FaultChoices =
     &[(ScheduleAction::Lost, 0), (ScheduleAction::Waits, LONG_DELAY_MS)];
+/// The further fault that a search tries on a message that enters or leaves a group. Within a group,
+/// [`LONG_DELAY_MS`] already outlasts the timers.
+pub(super) const TIMEOUT_FAULT: (ScheduleAction, u64) = (ScheduleAction::Waits, TIMEOUT_DELAY_MS);
 /// The faults that a search tries on a server. After the short crash, the server still receives the
 /// others' messages from the same term. During the long crash, they move on without it.
 pub(super) const SERVER_FAULTS: FaultChoices = &[
@@ -225,7 +230,7 @@ impl ScheduleSearch {
 
     /// Forks the run at a point where one of these faults is possible. Returns once for each fault,
     /// each time in a new process, and finally once in this process without a fault.
-    pub(super) fn fork_for_each_fault(&self, about: &str, faults: FaultChoices) {
+    pub(super) fn fork_for_each_fault(&self, about: &str, faults: &[(ScheduleAction, u64)]) {
         let mut here = self.here.lock();
         let is_spent = here.left == 0 || !here.is_new && here.faults.is_empty();
         if here.allowed == AllowedFaults::None || is_spent || self.is_before_start_time() {
