@@ -1,8 +1,9 @@
 //! Crashes a server right after a chosen save, in the middle of the server's own code. A test could
 //! not hit that point by calling `crash`.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use raft_storage::persister::Persister;
 use simulator::Fault;
 
 use super::{Cluster, storage};
@@ -12,28 +13,40 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// whatever it is doing. Anything that it sends or saves after that is lost. Has no effect if
     /// the server crashes earlier or is not running.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
-        self.install_save_hook(i, saves);
+        // The counter wraps around after reaching zero, so the crash is due only once.
+        let left = AtomicU64::new(saves);
+        self.install_save_hook(i, Box::new(move |_| left.fetch_sub(1, Ordering::Relaxed) == 1));
+    }
+
+    /// Like [`Cluster::crash_after_saves`], at the next save that shortens the server's log or
+    /// changes the size of its snapshot.
+    pub fn crash_after_snapshot(&self, i: usize) {
+        let Some(before) = self.persister(i) else { return };
+        let (log, snapshot) = (AtomicUsize::new(before.raft_state_size()), before.snapshot_size());
+        let is_due = move |storage: &Persister| {
+            let size = storage.raft_state_size();
+            size < log.swap(size, Ordering::Relaxed) || storage.snapshot_size() != snapshot
+        };
+        self.install_save_hook(i, Box::new(is_due));
     }
 
     /// Cancels the crash that [`Cluster::crash_after_saves`] has planned for server `i`.
     pub fn cancel_planned_crash(&self, i: usize) {
         if self.sim.has_only_chosen_faults() {
-            self.install_save_hook(i, 0);
+            self.install_save_hook(i, Box::new(|_| false));
         } else if let Some(persister) = &self.slots.lock().list[i].persister {
             persister.watch(|_| {});
         }
     }
 
     /// Installs a hook that runs after each save of server `i`, until the server crashes. The hook
-    /// injects a schedule's faults, and crashes the server after `planned` saves. If `planned` is
-    /// 0, no such crash is planned.
-    fn install_save_hook(&self, i: usize, planned: u64) {
+    /// injects a schedule's faults, and crashes the server when `is_due` says so.
+    fn install_save_hook(&self, i: usize, is_due: Box<dyn Fn(&Persister) -> bool + Send + Sync>) {
         let Some(persister) = self.slots.lock().list[i].persister.clone() else { return };
         let (group, sim) = (self.weak_handle(), self.sim.clone());
-        let (incarnation, left) = (self.slots.lock().list[i].incarnation, AtomicU64::new(planned));
+        let incarnation = self.slots.lock().list[i].incarnation;
         persister.watch(move |storage| {
-            // The counter wraps around after reaching zero, so the planned crash happens only once.
-            let is_due = left.fetch_sub(1, Ordering::Relaxed) == 1;
+            let is_due = is_due(storage);
             if !is_due && !sim.has_faults_left() {
                 return;
             }
