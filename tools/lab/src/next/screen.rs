@@ -207,12 +207,17 @@ fn heading(unmet: &Unmet) -> String {
 /// Lists the rules of some milestones that were not checked, and the tolerated failures.
 pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
     let mut text = String::new();
-    for unchecked in checker.unchecked.iter().filter(|it| is_shown(it.place)) {
+    let shown: Vec<_> = checker.unchecked.iter().filter(|it| is_shown(it.place)).collect();
+    for alike in
+        shown.chunk_by(|one, other| one.subject == other.subject && one.reason == other.reason)
+    {
         text += "\nNot checked for this design:\n";
-        if let Subject::Rule(rule) = unchecked.subject {
+        if let Subject::Rule(rule) = alike[0].subject {
             text += &wrapped(rule.statement);
         }
-        text += &wrapped(&unchecked.reason);
+        let tests: Vec<_> = alike.iter().map(|it| format!("`{}`", it.test)).collect();
+        let each = if tests.len() > 1 { "Each of " } else { "" };
+        text += &wrapped(&format!("{each}{} {}", tests.join(", "), alike[0].reason));
     }
     for unmet in &checker.tolerated {
         let story = failed_check_in_brief(unmet);
