@@ -33,6 +33,13 @@ pub(crate) const SERVICE: &[Milestone] = &[
                 statement: "A write returns only after its command has been committed.",
                 tests: &["TestUncommittedPut3A"],
             },
+            Rule {
+                id: "kv-result-not-missed",
+                purpose: Purpose::Advice,
+                statement: "A handler gets its result, however soon after `start` its command is \
+                            applied.",
+                tests: &["TestPreemptedHandler3A"],
+            },
         ],
     },
     Milestone {
@@ -99,6 +106,13 @@ pub(crate) const SERVICE: &[Milestone] = &[
                 statement: "A copy of an older request has no effect, however late it arrives.",
                 tests: &["TestLateRequestsStrict3A"],
             },
+            Rule {
+                id: "kv-slow-servers",
+                purpose: Purpose::Safety,
+                statement: "Calls return the right results, however long a message or a commit \
+                            takes.",
+                tests: &["TestSlowServers3A"],
+            },
         ],
     },
     Milestone {
@@ -106,12 +120,21 @@ pub(crate) const SERVICE: &[Milestone] = &[
         task: "An operation may take 33 ms on average, so it has no time to wait for a heartbeat. \
                The other official tests combine restarts, partitions and lost messages.",
         section: "the-service-is-fast-and-survives-restarts",
-        rules: &[Rule {
-            id: "kv-fast-operations",
-            purpose: Purpose::CourseTests,
-            statement: "An operation takes at most 33 ms on average.",
-            tests: &["TestQuickOperations3A"],
-        }],
+        rules: &[
+            Rule {
+                id: "kv-fast-operations",
+                purpose: Purpose::CourseTests,
+                statement: "An operation takes at most 33 ms on average.",
+                tests: &["TestQuickOperations3A"],
+            },
+            Rule {
+                id: "kv-empty-values",
+                purpose: Purpose::Safety,
+                statement: "A missing key reads as empty, an Append creates it, and an empty value \
+                            replaces another, also across a restart.",
+                tests: &["TestEmptyValues3A"],
+            },
+        ],
     },
 ];
 
@@ -180,6 +203,17 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A snapshot from the leader replaces the session table too.",
                 tests: &["TestLostReplyAndInstall3B"],
+            },
+            Rule {
+                id: "kv-restored-at-any-stage",
+                purpose: Purpose::Safety,
+                statement: "A server that restores any snapshot answers as if it had applied the \
+                            log.",
+                tests: &[
+                    "TestRestoredStages3B",
+                    "TestCrashAtSnapshot3B",
+                    "TestSnapshotAtOldLeader3B",
+                ],
             },
         ],
     },

@@ -35,6 +35,12 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
                             many are waiting.",
                 tests: &["TestOutputs4A"],
             },
+            Rule {
+                id: "rsm-output-not-missed",
+                purpose: Purpose::Progress,
+                statement: "`submit` returns, however soon after `start` its command is applied.",
+                tests: &["TestPreemptedSubmit4A"],
+            },
         ],
     },
     Milestone {
@@ -174,6 +180,13 @@ pub(crate) const SERVICE: &[Milestone] = &[
                 statement: "After `NotLeader` from a server that may have logged the Put, the \
                             clerk turns `Error::Version` into `Error::Maybe`.",
                 tests: &["TestDeposedLeaderPut4B"],
+            },
+            Rule {
+                id: "kvraft1-slow-servers",
+                purpose: Purpose::Safety,
+                statement: "Calls return the right results, however long a message or a commit \
+                            takes.",
+                tests: &["TestSlowServers4B"],
             },
         ],
     },

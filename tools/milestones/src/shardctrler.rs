@@ -106,6 +106,26 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
                             once.",
                 tests: &["TestLostReply4A"],
             },
+            Rule {
+                id: "ctrler-change-not-lost",
+                purpose: Purpose::Safety,
+                statement: "A change returns only after it has been committed.",
+                tests: &["TestChangeAtOldLeader4A"],
+            },
+            Rule {
+                id: "ctrler-slow-servers",
+                purpose: Purpose::Safety,
+                statement: "Calls return the right results, however long a message or a commit \
+                            takes.",
+                tests: &["TestSlowServers4A"],
+            },
+            Rule {
+                id: "ctrler-result-not-missed",
+                purpose: Purpose::Advice,
+                statement: "A handler gets its result, however soon after `start` its command is \
+                            applied.",
+                tests: &["TestPreemptedHandler4A"],
+            },
         ],
     },
     Milestone {

@@ -23,6 +23,27 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 statement: "A group executes a resent write only once.",
                 tests: &["TestRetryInGroup4B"],
             },
+            Rule {
+                id: "shard-old-leader-silent",
+                purpose: Purpose::Safety,
+                statement: "A leader that has been replaced answers no Get, and confirms no write \
+                            that it has lost.",
+                tests: &["TestOldLeader4B"],
+            },
+            Rule {
+                id: "shard-slow-servers",
+                purpose: Purpose::Safety,
+                statement: "Calls return the right results, however long a message or a commit \
+                            takes.",
+                tests: &["TestSlowServers4B"],
+            },
+            Rule {
+                id: "shard-result-not-missed",
+                purpose: Purpose::Advice,
+                statement: "A handler gets its result, however soon after `start` its command is \
+                            applied.",
+                tests: &["TestPreemptedHandler4B"],
+            },
         ],
     },
     Milestone {
@@ -197,7 +218,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 id: "shard-log-stays-short",
                 purpose: Purpose::CourseTests,
                 statement: "Snapshots keep every server's Raft state close to the limit.",
-                tests: &["TestShortLog4B"],
+                tests: &["TestShortLog4B", "TestWaitingClientsStrict4B"],
             },
             Rule {
                 id: "shard-restart-continues",
@@ -230,6 +251,20 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 purpose: Purpose::Progress,
                 statement: "A clerk also asks the controller again when a whole group is silent.",
                 tests: &["TestOldOwnerDown4B"],
+            },
+            Rule {
+                id: "shard-slow-transfer",
+                purpose: Purpose::Safety,
+                statement: "A transfer loses no write, however long a message, a group or the \
+                            controller takes.",
+                tests: &["TestSlowTransfer4B", "TestSilentPeer4B", "TestSlowController4B"],
+            },
+            Rule {
+                id: "shard-restored-at-any-stage",
+                purpose: Purpose::Safety,
+                statement: "A server that restores a snapshot from any stage of a transfer acts as \
+                            if it had applied the log.",
+                tests: &["TestRestoredStages4B"],
             },
         ],
     },

@@ -113,6 +113,12 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 tests: &["TestPutDuringFreeze5A"],
             },
             Rule {
+                id: "shardkv1-frozen-shard-not-read",
+                purpose: Purpose::Safety,
+                statement: "A frozen shard answers no Get once its new group can accept a Put.",
+                tests: &["TestGetAfterFreeze5A"],
+            },
+            Rule {
                 id: "shardkv1-step-decided-in-apply",
                 purpose: Purpose::Safety,
                 statement: "A move also works right after its groups have restarted.",
@@ -147,12 +153,20 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                             `Error::Version` into `Error::Maybe`.",
                 tests: &["TestOvertakenClerk5A"],
             },
+            Rule {
+                id: "shardkv1-slow-servers",
+                purpose: Purpose::Safety,
+                statement: "Calls return the right results, however long a message or a commit \
+                            takes.",
+                tests: &["TestSlowServers5A"],
+            },
         ],
     },
     Milestone {
         title: "Late and repeated steps do no harm",
         task: "Let groups recognise repeated and late steps, also after a restart from a snapshot. \
-               The controller must complete its change although any one reply is lost.",
+               The controller must complete its change although any one reply is lost. If it gives \
+               up on a slow group, init_controller must complete the change.",
         section: "late-and-repeated-steps-do-no-harm",
         rules: &[
             Rule {
@@ -179,6 +193,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 statement: "The controller completes its change although any one reply is lost.",
                 tests: &["TestLostControllerReplies5A"],
             },
+            Rule {
+                id: "shardkv1-slow-change",
+                purpose: Purpose::Safety,
+                statement: "A change ends with every key at its new group, however long a message \
+                            or a group takes.",
+                tests: &["TestSlowSteps5A", "TestSilentGroups5A"],
+            },
         ],
     },
     Milestone {
@@ -192,6 +213,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 purpose: Purpose::Progress,
                 statement: "A group serves its other shards during a move.",
                 tests: &["TestUnmovedShards5A"],
+            },
+            Rule {
+                id: "shardkv1-restored-at-any-stage",
+                purpose: Purpose::Safety,
+                statement: "A server that restores a snapshot from any stage of a move answers as \
+                            if it had applied the log.",
+                tests: &["TestRestoredStages5A"],
             },
             Rule {
                 id: "shardkv1-moved-shard-deleted",
@@ -297,8 +325,7 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-replaced-controller-returns",
                 purpose: Purpose::Progress,
-                statement: "A replaced controller returns without harm, even if a group that it \
-                            needs is gone.",
+                statement: "A replaced controller returns, even if a group that it needs is gone.",
                 tests: &["TestSupersededController5C"],
             },
         ],

@@ -9,6 +9,8 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
+use crate::completion::CALL_TIMEOUT;
+
 /// How many unlocks of Raft's mutex are tried as preemption points. A handler that polls Raft
 /// unlocks the mutex again and again, but it has called `Start` within this many unlocks.
 const PREEMPTION_POINTS_MAX: usize = 6;
@@ -75,9 +77,14 @@ impl PreemptedLeader {
             slowest = slowest.max(start.elapsed());
         }
         for nth in 1..=PREEMPTION_POINTS_MAX {
-            let was_preempted;
-            (was_preempted, client) =
-                tokio::join!(biased; self.preempt_next_handler(what, nth, slowest), call(client));
+            let (outcome, returned) = tokio::join!(biased; self.preempt_next_handler(nth, slowest), timeout(CALL_TIMEOUT, call(client)));
+            // If a timeout has made up for the missed result, the solution is only slow.
+            let _judging = returned.is_ok().then(|| self.sim.judge_rule());
+            let was_preempted =
+                outcome.unwrap_or_else(|times| self.fail_for_missing_reply(what, times));
+            client = returned.unwrap_or_else(|_| {
+                self.sim.fail(format!("a {what} did not return after its handler had been paused"))
+            });
             if !was_preempted {
                 break;
             }
@@ -87,7 +94,12 @@ impl PreemptedLeader {
 
     /// Preempts the next handler after its `nth` unlock of Raft's mutex. Returns `false` if the
     /// handler finished before that unlock, or if it did not reply because leadership changed.
-    async fn preempt_next_handler(&self, what: &str, nth: usize, slowest: Duration) -> bool {
+    /// The error holds the times for [`Self::fail_for_missing_reply`].
+    async fn preempt_next_handler(
+        &self,
+        nth: usize,
+        slowest: Duration,
+    ) -> Result<bool, [Duration; 3]> {
         let ((began, has_begun), (ended, has_ended)) = (oneshot::channel(), oneshot::channel());
         let (pause, before) = (slowest + COMMIT_TIME_JITTER_MAX, (self.get_state)());
         let limit = pause + 2 * slowest + REPLY_GRACE_PERIOD;
@@ -99,12 +111,10 @@ impl PreemptedLeader {
             ));
         }
         match timeout(limit, has_ended).await {
-            Ok(was_preempted) => was_preempted.unwrap_or(false),
-            Err(_) if before.1 && (self.get_state)() == before => {
-                self.fail_for_missing_reply(what, [pause, limit, slowest])
-            }
+            Ok(was_preempted) => Ok(was_preempted.unwrap_or(false)),
+            Err(_) if before.1 && (self.get_state)() == before => Err([pause, limit, slowest]),
             // After an election, a handler is allowed to wait indefinitely.
-            Err(_) => false,
+            Err(_) => Ok(false),
         }
     }
 

@@ -46,7 +46,7 @@ pub fn cases() -> Vec<Case> {
         &official,
         &ours,
         inside::REDIS_CLIENT_CASES,
-        inside::CASES,
+        &inside::cases(),
         fixtures::CASES,
         fixtures_slow::CASES,
     ]

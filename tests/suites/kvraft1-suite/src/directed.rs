@@ -71,7 +71,8 @@ async fn replaced_entry_4a(sim: Sim) {
         let old = wait_for_leader(&sim, group).await;
         let (majority, _) = group.put_leader_in_minority(old);
         let server = |i| counters.server(i);
-        let submit = tester.spawn(server(old).submit_until_crash(command));
+        let submit = server(old).submit_until_crash(command);
+        let submit = group.cluster.on_behalf_of(old, || tester.spawn(submit));
         let new = poll(|| majority.iter().copied().find(|&i| server(i).rsm.raft().get_state().1));
         let new = [new.await.unwrap_or_else(|| sim.fail("the majority has elected no leader"))];
         let value =
@@ -195,12 +196,18 @@ async fn restored_counter_4c(sim: Sim) {
     };
     restart(value).await;
 
-    // In a batch, further commands are ready to be applied when a snapshot is due.
-    for _ in 0..6 {
-        let batch = tester.run_all([(); 10].map(|()| counters.increment()));
-        tester.expect_return(RETRIED_SUBMIT, batch).await;
+    // In a batch, further commands are ready to be applied when a snapshot is due. A wrong snapshot
+    // may be replaced at once, so each server in turn crashes as it saves one.
+    for victim in group.server_ids() {
+        group.cluster.crash_after_snapshot(victim);
+        for _ in (0..10).take_while(|_| group.cluster.is_alive(victim)) {
+            let batch = tester.run_all([(); 10].map(|()| counters.increment()));
+            tester.expect_return(RETRIED_SUBMIT, batch).await;
+            sleep(ELECTION_TIMEOUT / 5).await;
+        }
+        group.cluster.cancel_planned_crash(victim);
+        restart(increment().await).await;
     }
-    restart(increment().await).await;
     tester.end_section();
 }
 
@@ -315,12 +322,13 @@ async fn old_leader_4b(sim: Sim) {
     let calls = clients.each_ref().map(|client| client.watch_calls_to(&old));
     let heal = async {
         poll(|| calls.iter().all(|calls| calls.has_seen_a_call()).then_some(())).await;
-        sleep(Duration::from_millis(50)).await;
+        // The longer wait lets a handler's timeout fire, after which it must not answer either.
+        sleep([Duration::from_millis(50), CALL_TIME_LIMIT / 2][sim.variant(2)]).await;
         group.connect_all();
         clients.iter().for_each(Endpoints::connect_all);
     };
     let story = "The leader was cut off, the majority wrote the key again, and the partition healed \
-                 just after clients had turned to the old leader.";
+                 after clients had turned to the old leader.";
     let (call, latest) =
         (format!("{story} A Put with the old version"), Ok(("second".into(), newer)));
     let put = tester.expect_return(&call, writer.put("k", "outdated", version));
@@ -332,8 +340,11 @@ async fn old_leader_4b(sim: Sim) {
     tester.end_section();
 }
 
-/// Returns a value that fills a quarter of the log.
-fn long_value(key: &str, version: u64) -> String {
+/// Returns a value that fills a quarter of the log. One key is emptied instead, and must still exist.
+fn value_to_write(key: &str, version: u64) -> String {
+    if (key, version) == ("k1", 1) {
+        return String::new();
+    }
     format!("{label:.<230}{label:.>20}", label = format!("{key} at {version}"))
 }
 
@@ -352,13 +363,17 @@ async fn restored_keys_4c(sim: Sim) {
         for key in &keys {
             // The Gets below check the result, which may be `ErrMaybe`.
             tester
-                .expect_return("a Put", client.put(key, &long_value(key, version), version))
+                .expect_return("a Put", client.put(key, &value_to_write(key, version), version))
                 .await
                 .ok();
         }
     }
     client
-        .check_get_after("A key was written twice.", &keys[0], &Ok((long_value(&keys[0], 1), 2)))
+        .check_get_after(
+            "A key was written twice.",
+            &keys[0],
+            &Ok((value_to_write(&keys[0], 1), 2)),
+        )
         .await;
     // The third server misses an entry, so only `behind` can succeed the leader.
     let leader = wait_for_leader(&sim, group).await;
@@ -383,7 +398,7 @@ async fn restored_keys_4c(sim: Sim) {
             let found = tester.expect_return(&format!("{story} A Get"), client.get(key)).await;
             let _judging = tester.judge_rule_if(group.snapshot_size() > 0);
             let problem = match found {
-                Ok((value, 2)) if value == long_value(key, 1) => continue,
+                Ok((value, 2)) if value == value_to_write(key, 1) => continue,
                 Ok((_, 2)) => "a wrong value".to_owned(),
                 Ok((_, version)) => format!("version {version} instead of 2"),
                 Err(error) => error.to_string(),

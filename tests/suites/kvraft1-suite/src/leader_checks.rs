@@ -1,8 +1,8 @@
 //! Directed checks of how a clerk follows its group's leader, which Labs 4 and 5 share.
 
 use kvsrv1::{Error, KvClerk};
-use kvsrv1_suite::Client;
-use simulator::Symptom;
+use kvsrv1_suite::{Client, Endpoints, UncertainPut};
+use simulator::{Slow, SlowPeers, Symptom};
 use tokio::time::sleep;
 
 use crate::{
@@ -12,6 +12,32 @@ use crate::{
 };
 
 impl<S: Server> Group<S> {
+    /// Keeps a client's endpoints to this group connected to its leader, and never returns.
+    pub async fn route_to_leader(&self, client: &Endpoints) {
+        self.cluster.route_to_leader(&client.endpoint_names(&self.names())).await;
+    }
+
+    /// Checks the calls of new clients while one of their messages, or this group, is slow.
+    pub async fn check_slow_calls<C: KvClerk>(
+        &self,
+        create_client: impl Fn() -> Client<C> + Sync,
+        uncertain: UncertainPut,
+    ) {
+        let slow = SlowPeers::new(self.tester.sim(), self.tester.net());
+        self.cluster.settled_leader().await;
+        let script = async |round| {
+            let mut client = create_client();
+            let endpoints = client.endpoints.clone();
+            tokio::select! {
+                biased;
+                () = self.route_to_leader(&endpoints) => {}
+                () = client.check_slow_calls(&round, uncertain) => {}
+            }
+        };
+        slow.run_at_once(&|round| Box::pin(script(round))).await;
+        slow.run_in_turn(Slow::Commits, &|round| Box::pin(script(round))).await;
+    }
+
     /// Crashes the leader after a Put, and checks that the same client can write and read a key.
     pub async fn check_clerk_survives_leader(&self, client: &mut Client<impl KvClerk>) {
         self.tester.expect_return("The first Put", client.put("first", "value", 0)).await.ok();

@@ -1,6 +1,6 @@
 //! Directed checks of a clerk and its service, which the extra tests of Labs 2, 4 and 5 share.
 
-use std::{fmt::Display, panic::Location, time::Duration};
+use std::{fmt::Display, panic::Location, pin::pin, time::Duration};
 
 use kvsrv1::{Error, KvClerk, Version};
 use simulator::{AllowedFaults, RuleGuard, Symptom, finding};
@@ -43,7 +43,9 @@ impl Tester {
     ) -> impl Future<Output = T> {
         let caller = Location::caller();
         async move {
-            let result = timeout(CALL_TIME_LIMIT, call).await;
+            // The call stays alive during the failure, so that the report can show where it waits.
+            let mut call = pin!(call);
+            let result = timeout(CALL_TIME_LIMIT, &mut call).await;
             let _judging = self.judge_rule_if(is_decisive());
             result.unwrap_or_else(|_| {
                 let message = format!("{what} has not returned within {CALL_TIME_LIMIT:?}");

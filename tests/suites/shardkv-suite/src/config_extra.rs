@@ -125,11 +125,6 @@ impl Config {
         self.running_servers(group).into_iter().max_by_key(applied)
     }
 
-    /// Returns whether a group is waiting for shards, if the solution reports this.
-    pub(super) fn awaits_shards(&self, group: usize) -> Option<bool> {
-        views::awaits_shards(&self.most_advanced_server(group)?)
-    }
-
     /// Waits until every running server of these groups has reached the newest configuration and no
     /// shard is in transit, and fails if that does not happen. No client needs to use the service
     /// meanwhile. If servers do not report their progress, this sleeps for `usually` instead.
@@ -247,15 +242,6 @@ impl Config {
             let num = newest.num;
             format!("shard {shard} should be served by group {owner} in configuration {num}, but is served by the groups {serving:?}")
         })
-    }
-
-    /// Restarts all groups from storage, so that they query the controller whose server names start
-    /// with `controller`.
-    pub(super) fn restart_groups_with_controller(&self, controller: &str) {
-        for (index, group) in self.shared.groups.iter().enumerate() {
-            self.shutdown_group(index);
-            (0..SERVERS_PER_GROUP).for_each(|i| group.start_server(i, controller));
-        }
     }
 
     /// Creates a clerk of the controller whose server names start with `prefix`.

@@ -1,9 +1,8 @@
 //! The fallback for a controller other than the reference. Its protocol is unknown, so tests that
 //! imitate the controller are skipped.
 
-use cluster::Cluster;
-use labrpc::{Network, Service};
-use shardctrler::{Config as Configuration, ConfigNum, ShardCtrlerServer};
+use labrpc::Service;
+use shardctrler::{Config as Configuration, ConfigNum};
 use simulator::Sim;
 
 /// The reason that is reported when these tests are skipped.
@@ -15,13 +14,5 @@ pub(super) fn query_service(
     sim: &Sim,
     _: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
 ) -> Service {
-    sim.skip(OTHER_CONTROLLER_SKIP_REASON)
-}
-
-pub(super) fn start_shard_swapping_controller(
-    sim: &Sim,
-    _: &Network,
-    _: &str,
-) -> Cluster<ShardCtrlerServer> {
     sim.skip(OTHER_CONTROLLER_SKIP_REASON)
 }

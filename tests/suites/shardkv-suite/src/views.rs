@@ -21,10 +21,6 @@ trait InspectionFallbacks {
         None
     }
 
-    fn awaits_shards(&self) -> Option<bool> {
-        None
-    }
-
     fn has_settled(&self, _num: ConfigNum) -> Option<bool> {
         None
     }
@@ -40,11 +36,6 @@ impl InspectionFallbacks for ShardKvServer {}
 /// entries that this server has applied.
 pub(super) fn serves(server: &ShardKvServer, shard: usize) -> Option<bool> {
     server.serves(shard).into()
-}
-
-/// `fn awaits_shards(&self) -> bool`: whether the server's group is waiting for shards.
-pub(super) fn awaits_shards(server: &ShardKvServer) -> Option<bool> {
-    server.awaits_shards().into()
 }
 
 /// `fn has_settled(&self, num: ConfigNum) -> bool`: whether the server has reached configuration

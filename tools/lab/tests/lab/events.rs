@@ -44,7 +44,7 @@ fn every_event_of_every_part_can_be_decoded() {
 /// create their own clients.
 #[test]
 fn a_client_has_the_same_id_in_events_and_in_appended_values() {
-    for test in ["TestUnreliableOneKey3A", "TestLateAfterSnapshotStrict3B"] {
+    for test in ["TestUnreliableOneKey3A", "TestLateRequestsStrict3A"] {
         let lab = LabRunner::new();
         assert_eq!(
             lab.run(&["test", test, "--seed=1", "--trace=run.jsonl"]).status.code(),

@@ -55,7 +55,7 @@ fn asking_for_a_missing_hint_is_an_error() {
 #[test]
 fn the_hint_for_an_extra_test_states_the_goal_of_the_test() {
     let lab = LabRunner::new();
-    let mut command = lab.command(&["hint", "TestHealedGetStrict3A"]);
+    let mut command = lab.command(&["hint", "TestGetAtOldLeader3A"]);
     let output =
         command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
     let printed = output_to_string(&output.stdout);
@@ -63,9 +63,9 @@ fn the_hint_for_an_extra_test_states_the_goal_of_the_test() {
     assert_contains_all(
         &printed,
         &[
-            "3A TestHealedGetStrict3A (an extra test",
-            "Goal: an operation that was stuck",
-            "fn get_completes_after_partition_heals_3a",
+            "3A TestGetAtOldLeader3A (an extra test",
+            "Goal: a leader that has been replaced",
+            "fn get_at_old_leader_3a",
         ],
     );
 }

@@ -18,6 +18,8 @@ async fn empty_values_3a(sim: Sim) {
     // Three servers, a network that loses nothing, no snapshots.
     let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all_server_ids());
+    // This test checks a rule of a milestone. A test without a rule omits this line.
+    let _judging = sim.judge_rule();
     client.check_value("missing", "").await;
     client.append("appended", "a").await;
     client.put("emptied", "b").await;

@@ -1,17 +1,16 @@
-//! Extra tests in which requests arrive after their clients have received a reply. They set up
+//! An extra test in which requests arrive after their clients have received a reply. It sets up
 //! cases that random delays seldom produce.
 
 use std::{pin::pin, time::Duration};
 
 use clients::Story;
 use simulator::{Case, Sim, cases};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use crate::{client::text_to_append, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: copies of a request arrive after it was answered (3A)";
-    "3B" Extra "TestLateAfterSnapshotStrict3B" late_request_after_snapshot_3b "Test: a late request reaches a server that has installed a snapshot (3B)";
 };
 
 /// How often a test polls for a condition.
@@ -98,73 +97,4 @@ async fn late_requests_3a(sim: Sim) {
         deliver_held_requests(&cfg, &story, leader, &end, &value).await;
     }
     cfg.finish();
-}
-
-/// Goal: a server that has caught up through a snapshot knows which requests have been executed.
-/// Method: an Append is held back on its way to a server, which is then cut off. The others execute
-/// the Append and continue until their logs are trimmed. The server receives their snapshot and
-/// becomes leader, and then the held Append arrives.
-/// Error: the data is restored from a snapshot, but the session table is not.
-async fn late_request_after_snapshot_3b(sim: Sim) {
-    /// The labs' `maxraftstate` in this test.
-    const RAFT_STATE_BYTES_MAX: usize = 1000;
-    let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all_server_ids());
-    client.put("k", "").await;
-    let mut value = String::new();
-    for round in 0..4 {
-        let lagging = (cfg.leader().unwrap_or(0) + 1) % 3;
-        let others: Vec<usize> =
-            cfg.all_server_ids().into_iter().filter(|&i| i != lagging).collect();
-        let mut late = cfg.make_client(&[lagging]).with_client_number(1);
-        let (number, text) = (late.number(), text_to_append(1, round));
-        let end = cfg.name_of_clerk_endpoint(number, lagging);
-        value += &text;
-        cfg.net().keep_requests(&end, 0);
-        let call = tokio::spawn(async move { late.append("k", &text).await });
-        while cfg.net().kept(&end) == 0 {
-            sleep(POLL_INTERVAL).await;
-        }
-        cfg.partition(&others, &[lagging]);
-        cfg.connect_client(number, &others);
-        call.await.expect("the clerk does not panic");
-        cfg.disconnect_client(number, &cfg.all_server_ids());
-        let mut majority = cfg.make_client(&others);
-        for i in 0..20 {
-            majority.put(&(i % 5).to_string(), &"x".repeat(RAFT_STATE_BYTES_MAX / 4)).await;
-        }
-        cfg.connect_all();
-        force_elections_until_server_leads(&cfg, lagging).await;
-        cfg.net().deliver_kept_all_the_same(&end, 1);
-        sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
-        client.check_value("k", &value).await;
-        cfg.connect_all();
-    }
-    cfg.finish();
-}
-
-/// If a given server of three has not led within this time, about twenty elections, it is assumed
-/// never to lead. Some servers may always be slower than others.
-const BECOME_LEADER_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Cuts off each leader in turn until `wanted` leads and has applied as much as the others. Skips
-/// the test if that does not happen.
-async fn force_elections_until_server_leads(cfg: &Config, wanted: usize) {
-    let mut client = cfg.make_client(&cfg.all_server_ids());
-    let start = Instant::now();
-    while start.elapsed() < BECOME_LEADER_TIMEOUT {
-        cfg.connect_all();
-        client.put("probe", "").await;
-        // Give old leaders time to learn of the new one.
-        sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
-        let Some(leader) = cfg.leader() else { continue };
-        if leader == wanted {
-            return;
-        }
-        let others: Vec<usize> =
-            cfg.all_server_ids().into_iter().filter(|&i| i != leader).collect();
-        cfg.partition(&others, &[leader]);
-        cfg.make_client(&others).put("probe", "not the last").await;
-    }
-    cfg.sim().skip(format!("the test needs server {wanted} as the leader, but it has not won an election for {BECOME_LEADER_TIMEOUT:?}"))
 }

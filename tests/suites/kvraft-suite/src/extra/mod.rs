@@ -2,7 +2,6 @@
 //! course.
 
 mod empty_values;
-mod faults;
 mod late_requests;
 mod preempted;
 mod random_faults;
@@ -13,7 +12,7 @@ use simulator::Case;
 pub(super) fn cases() -> Vec<Case> {
     [
         rules::service::CASES,
-        faults::CASES,
+        rules::scripts::CASES,
         late_requests::CASES,
         preempted::CASES,
         empty_values::CASES,

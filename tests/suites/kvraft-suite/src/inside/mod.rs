@@ -34,7 +34,12 @@ use self::{
     skip_test as inherited_entry_3a, skip_test as many_sessions_3b,
 };
 
-pub(super) const CASES: &[Case] = cases! {
+/// Returns the tests. With another design they can only be skipped, so they run only on request.
+pub(super) fn cases() -> Vec<Case> {
+    CASES.iter().map(|&case| if cfg!(feature = "inside") { case } else { case.slow() }).collect()
+}
+
+const CASES: &[Case] = cases! {
     "3A" Extra "TestAnotherAtIndexStrict3A" different_command_at_index_3a "Test: a handler detects a different command at its index (3A)";
     "3A" Extra "TestDeposedLeaderStrict3A" deposed_leader_3a "Test: a deposed leader answers its waiting handlers (3A)";
     "3A" Extra "TestInheritedEntryStrict3A" inherited_entry_3a "Test: a new leader commits entries of earlier terms (3A)";

@@ -4,7 +4,8 @@ mod rules;
 
 use std::{sync::Arc, time::Duration};
 
-use simulator::{Case, Preempter, Sim, Symptom, cases};
+use kvsrv1_suite::pause_at_await;
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -53,51 +54,50 @@ async fn killed_leader_submit_4a(sim: Sim) {
     counters.tester.end_section();
 }
 
-/// A call of `submit` must get its result however soon the command is applied. Its thread is paused
-/// after each of its first calls into Raft in turn, for long enough to commit a command.
+/// A call of `submit` must get its result however soon the command is applied. It is paused for
+/// long enough to commit a command: first at each of tokio's locks and channels in turn, and then
+/// after each of its first calls into Raft.
 async fn preempted_submit_4a(sim: Sim) {
+    const PAUSES_MAX: usize = 4;
+    const PAUSE: Duration = Duration::from_millis(300);
     let counters = CounterCluster::start(&sim, None);
+    counters.group.cluster.settled_leader().await;
     counters.increment().await;
     let leader = counters.leader();
-    let preempter = find_raft_mutex(&counters, leader).unwrap_or_else(|why| sim.skip(why));
-    let _judging = sim.judge_other_rule("rsm-returns-own-output");
-    check_preempted_submits(&counters, leader, preempter).await;
-    counters.tester.end_section();
-}
-
-/// Finds the mutex of a server's Raft, or returns why a thread cannot be paused at it.
-pub(crate) fn find_raft_mutex(
-    counters: &CounterCluster,
-    server: usize,
-) -> Result<Preempter, &'static str> {
-    let raft = counters.server(server).rsm.raft().clone();
-    counters.tester.sim().try_preemption(move || _ = raft.get_state())
-}
-
-pub(crate) async fn check_preempted_submits(
-    counters: &CounterCluster,
-    leader: usize,
-    preempter: Preempter,
-) {
-    const UNLOCKS_MAX: usize = 4;
-    const PAUSE: Duration = Duration::from_millis(300);
-    let (rsm, preempter) = (counters.server(leader).rsm, Arc::new(preempter));
-    for nth in 1..=UNLOCKS_MAX {
-        let (rsm, preempter) = (rsm.clone(), preempter.clone());
-        let submit = async move { rsm.submit(Command::Null).await.is_ok() };
+    let server = counters.server(leader);
+    let term = server.term();
+    let submit = || {
+        let rsm = server.rsm.clone();
+        async move { rsm.submit(Command::Null).await.is_ok() }
+    };
+    let check = |has_returned: bool, place: &str| {
+        if server.term() != term {
+            sim.skip("the leader was replaced, so Raft may have dropped the command");
+        }
+        let _judging = sim.judge_rule();
+        sim.check_with_symptom(
+            Symptom::Waiting,
+            has_returned,
+            format_args!(
+                "A submit on server {leader} was paused for {PAUSE:?} {place}, which is long \
+                 enough to apply a command. It has not returned within {RETURN_TIME_LIMIT:?}."
+            ),
+        );
+    };
+    for nth in 1..=PAUSES_MAX {
+        let call = tokio::spawn(pause_at_await(nth, PAUSE, submit()));
+        check(timeout(RETURN_TIME_LIMIT, call).await.is_ok(), "at an `.await`");
+    }
+    let raft = server.rsm.raft().clone();
+    let preempter = Arc::new(sim.preemption(move || _ = raft.get_state()));
+    for nth in 1..=PAUSES_MAX {
+        let (submit, preempter) = (submit(), preempter.clone());
         let call = counters.tester.spawn(async move {
             preempter.run_with_preemption(nth, submit, sleep(PAUSE)).await;
         });
-        counters.tester.sim().check_with_symptom(
-            Symptom::Waiting,
-            timeout(RETURN_TIME_LIMIT, call).await.is_ok(),
-            format_args!(
-                "The thread of a submit on server {leader} was paused for {PAUSE:?} after a call \
-                 into Raft, which is long enough to apply a command. That submit has not returned \
-                 within {RETURN_TIME_LIMIT:?}."
-            ),
-        );
+        check(timeout(RETURN_TIME_LIMIT, call).await.is_ok(), "after a call into Raft");
     }
+    counters.tester.end_section();
 }
 
 /// A Put that is answered with `ErrWrongLeader` may still be executed, so its retry must not return

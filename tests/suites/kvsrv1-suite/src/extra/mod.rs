@@ -9,12 +9,13 @@ use futures::FutureExt;
 use kvsrv1::KvClerk;
 use labrpc::{Latency, Server, Service};
 use protocol::Clock;
-use simulator::{Case, Lock, Preempter, RuleGuard, Sim, cases};
+use simulator::{Case, Lock, Preempter, Sim, cases};
 use tokio::{
     task::{coop, yield_now},
     time::sleep,
 };
 
+pub use self::rules::slow_peers::UncertainPut;
 use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name, interface};
 
 const CASES: &[Case] = cases! {
@@ -34,47 +35,30 @@ enum ServerLock {
 }
 
 pub(crate) fn cases() -> Vec<Case> {
-    [CASES, rules::server_and_lock::CASES].concat()
+    [CASES, rules::server_and_lock::CASES, rules::slow_peers::CASES].concat()
 }
 
 /// Two Puts with the same version arrive at the same instant, and only one may succeed. With any
-/// design, their handlers alternate wherever they wait. If the server has a lock at which a handler
-/// can be paused, the test also makes the checks of `TestPreemptedPut`, which is skipped otherwise.
+/// design, their handlers alternate wherever they wait.
 async fn racing_handlers(sim: Sim) {
-    let (tester, services) = start_server(&sim, Latency::None);
-    let lock = find_server_lock(&tester, &services).await;
+    let tester = Tester::with_server(&sim, Reliable, Latency::None);
     tester.create_client().check_racing_puts(&mut tester.create_client()).await;
-    if let Ok(lock) = lock {
-        check_preempted_puts(&tester, &services, lock, Sim::judge_rule).await;
-    }
     tester.end_section();
 }
 
 /// Of two Puts with the same version, exactly one must succeed. The handler of the first is paused
 /// at each use of the server's lock in turn, and the second arrives during the pause.
 async fn preempted_put(sim: Sim) {
-    let (tester, services) = start_server(&sim, Latency::Jitter);
+    let tester = Tester::new(&sim, 1, Reliable, Latency::Jitter);
+    let services = Arc::new(interface::start_server());
+    tester.begin(sim.title());
     let lock = find_server_lock(&tester, &services).await;
     let lock = lock.unwrap_or_else(|why| sim.skip(why));
-    let judge = |sim: &Sim| sim.judge_other_rule("kvsrv1-put-is-atomic");
-    check_preempted_puts(&tester, &services, lock, judge).await;
+    check_preempted_puts(&tester, &services, lock).await;
     tester.end_section();
 }
 
-/// Starts a server that is not on the network yet, and prints the test's title.
-fn start_server(sim: &Sim, latency: Latency) -> (Tester, Arc<Server>) {
-    let tester = Tester::new(sim, 1, Reliable, latency);
-    let services = interface::start_server();
-    tester.begin(sim.title());
-    (tester, Arc::new(services))
-}
-
-async fn check_preempted_puts(
-    tester: &Tester,
-    services: &Arc<Server>,
-    lock: ServerLock,
-    judge: fn(&Sim) -> RuleGuard,
-) {
+async fn check_preempted_puts(tester: &Tester, services: &Arc<Server>, lock: ServerLock) {
     const UNLOCKS_MAX: usize = 4;
     let lock = Arc::new(lock);
     let [mut first, mut second] = [(); 2].map(|()| tester.create_client());
@@ -88,7 +72,7 @@ async fn check_preempted_puts(
                 match lock.as_deref() {
                     None => request.handle().await,
                     Some(ServerLock::Async) => {
-                        let task = tokio::spawn(pause_at_await(nth, request.handle()));
+                        let task = tokio::spawn(pause_at_await(nth, PAUSE, request.handle()));
                         task.await.expect("the handler does not panic")
                     }
                     Some(ServerLock::Blocking(mutex)) => {
@@ -101,7 +85,7 @@ async fn check_preempted_puts(
             sleep(PAUSE / 2).await;
             second.put(&key, "second", version).await
         });
-        let _judging = one.and(other).is_ok().then(|| judge(tester.sim()));
+        let _judging = tester.judge_rule_if(one.or(other).is_ok());
         tester.sim().check(
             one.is_ok() != other.is_ok(),
             format_args!(
@@ -118,7 +102,7 @@ async fn check_preempted_puts(
 /// Runs `handler`, and pauses it when it awaits one of tokio's locks for the `nth` time. Each such
 /// await costs one unit of the task's budget, and yields if none is left. So this function needs a
 /// task of its own.
-async fn pause_at_await<T>(nth: usize, handler: impl Future<Output = T>) -> T {
+pub async fn pause_at_await<T>(nth: usize, pause: Duration, handler: impl Future<Output = T>) -> T {
     yield_now().await;
     let budget = use_up_budget().await;
     yield_now().await;
@@ -129,7 +113,7 @@ async fn pause_at_await<T>(nth: usize, handler: impl Future<Output = T>) -> T {
     if let Some(output) = handler.as_mut().now_or_never() {
         return output;
     }
-    sleep(PAUSE).await;
+    sleep(pause).await;
     handler.await
 }
 

@@ -7,14 +7,13 @@ use simulator::{Case, Sim, cases};
 use super::{check_balanced_with_fewest_moves, moved_shards};
 use crate::{
     checks::check_groups_and_balance,
-    client::{Client, Groups, group, group_with_gid_prefixed_servers},
+    client::{Client, Groups, group_with_gid_prefixed_servers},
     config::Config,
     interface::NO_GROUP,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestMinimalTransfersStrict4A" minimal_transfers_4a "Test: minimal transfers, checked on the groups that own shards (4A)";
-    "4A" Extra "TestMinimalMovementStrict4A" minimal_movement_4a "Test: minimal movement as groups come and go (4A)";
     "4A" Extra "TestFewestMovesStrict4A" fewest_moves_4a "Test: random changes move as few shards as possible (4A)";
     "4A" Extra "TestLastGroupLeavesStrict4A" last_group_leaves_4a "Test: no shard stays with a group that is gone (4A)";
 };
@@ -56,61 +55,6 @@ fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, wha
         "non-minimal transfer after {what}: shards {moved:?} moved\n  from {before:?}\n  to   {after:?}"
     );
     sim.check_rule(moved.is_empty(), seen);
-}
-
-/// Goal: a join moves shards only to the new group, and a leave moves only the shards of the group
-/// that left.
-/// Method: a third group joins, and then the first leaves, as in a test that the course added in
-/// 2024.
-async fn minimal_movement_4a(sim: Sim) {
-    /// The maximum number of shards that one join or leave may move.
-    const MOVED_SHARDS_MAX: usize = N_SHARDS / 3 + 1;
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all_server_ids());
-    ck.join(group(1, &["x", "y", "z"])).await;
-    ck.join(group(2, &["a", "b", "c"])).await;
-    let two = ck.query_newest_config().await;
-    ck.join(group(3, &["d", "e", "f"])).await;
-    let three = ck.query_newest_config().await;
-    check_groups_and_balance(&sim, &[1, 2, 3], &three);
-    let of_others: Vec<_> =
-        moved_shards(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
-    check_no_moves_between_remaining_groups(&sim, &of_others, &two, &three);
-    check_moved_shards_at_most(&sim, &two, &three, MOVED_SHARDS_MAX);
-    ck.leave(&[1]).await;
-    let left = ck.query_newest_config().await;
-    let of_others: Vec<_> =
-        moved_shards(&three, &left).into_iter().filter(|&s| three.shards[s] != 1).collect();
-    check_no_moves_between_remaining_groups(&sim, &of_others, &three, &left);
-    check_moved_shards_at_most(&sim, &three, &left, MOVED_SHARDS_MAX);
-    cfg.finish_test();
-}
-
-/// Fails unless `shards`, the shards that have moved between groups that stay, is empty.
-#[track_caller]
-fn check_no_moves_between_remaining_groups(
-    sim: &Sim,
-    shards: &[usize],
-    before: &ShardConfig,
-    after: &ShardConfig,
-) {
-    let seen = format!(
-        "shards {shards:?} moved between groups that stay\n  from {before:?}\n  to   {after:?}"
-    );
-    sim.check(shards.is_empty(), seen);
-}
-
-/// Checks that at most `most` shards have a different owner in `after` than in `before`.
-#[track_caller]
-fn check_moved_shards_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConfig, most: usize) {
-    let moved = moved_shards(before, after);
-    sim.check(
-        moved.len() <= most,
-        format!(
-            "{} shards moved: {moved:?}; at most {most} need to move\n  from {before:?}\n  to   {after:?}",
-            moved.len()
-        ),
-    );
 }
 
 /// Goal: after any Moves, every Join and Leave balances the shards and moves exactly as many as

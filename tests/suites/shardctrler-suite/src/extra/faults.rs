@@ -1,4 +1,4 @@
-//! Extra tests with lost messages, crashes and partitions, which the official 4A tests do not
+//! Extra tests with lost messages and crashes, which the official 4A tests do not
 //! cover.
 
 use std::{
@@ -20,7 +20,6 @@ use crate::{
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestUnreliableStrict4A" unreliable_4a "Test: unreliable net, every change is made once (4A)";
-    "4A" Extra "TestStaleLeaderStrict4A" stale_leader_4a "Test: a disconnected leader returns no stale configuration (4A)";
     "4A" Extra "TestLeaderCrashStrict4A" leader_crash_4a "Test: leaders crash during concurrent joins (4A)";
 };
 
@@ -70,41 +69,6 @@ pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> 
         clerk.expect("the clerk does not panic");
     }
     CLERK_COUNT * (rounds * 4 + 1)
-}
-
-/// Goal: a leader that has been cut off without noticing does not answer a Query from its local
-/// state.
-/// Method: ten times, the other side makes a change, and a clerk that can reach only the old leader
-/// sends a Query.
-async fn stale_leader_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all_server_ids());
-    for round in 1..=10 {
-        ck.query_newest_config().await;
-        let Some(leader) = cfg.leader() else {
-            sim.skip("the test needs a leader to cut off, but the leader has just stepped down")
-        };
-        let others: Vec<usize> =
-            cfg.all_server_ids().into_iter().filter(|&i| i != leader).collect();
-        cfg.cluster().partition(&others, &[leader]);
-        let changed =
-            cfg.make_client(&others).join(group_with_gid_prefixed_servers(round, &["a"])).await;
-        let mut asking = cfg.make_client(&[leader]);
-        let number = asking.number();
-        let query = tokio::spawn(async move { asking.query_newest_config().await });
-        tokio::time::sleep(Duration::from_millis(200)).await;
-        sim.check(!query.is_finished(), format!("round {round}: Query in minority completed"));
-        cfg.connect_all();
-        cfg.connect_client(number, &cfg.all_server_ids());
-        let config = query.await.expect("the clerk does not panic");
-        let wanted = changed.num;
-        sim.check(
-            config.num == wanted,
-            format!("round {round}: Query returned configuration {} after configuration {wanted} was created", config.num),
-        );
-    }
-    cfg.check_config_history(10).await;
-    cfg.finish_test();
 }
 
 /// Goal: changes survive the crash of the leader that was making them, and are applied once.

@@ -26,7 +26,7 @@ pub(super) fn cases() -> Vec<Case> {
         rules::configurations::CASES,
         division::CASES,
         requests::CASES,
-        REFERENCE_ONLY_CASES,
+        &reference_only_cases(),
         history::CASES,
         faults::CASES,
         preempted::CASES,
@@ -40,6 +40,14 @@ const REFERENCE_ONLY_CASES: &[Case] = cases! {
     "4A" Extra "TestRefusalsStrict4A" invalid_commands_are_refused_4a "Test: bad arguments change nothing (4A)";
     "4A" Extra "TestLaggingServerStrict4A" lagging_server_4a "Test: a lagging server gets all configurations in a snapshot (4A)";
 };
+
+/// Returns the tests. With another design they can only be skipped, so they run only on request.
+fn reference_only_cases() -> Vec<Case> {
+    REFERENCE_ONLY_CASES
+        .iter()
+        .map(|&case| if cfg!(feature = "inside") { case } else { case.slow() })
+        .collect()
+}
 
 #[cfg(not(feature = "inside"))]
 use self::{

@@ -17,7 +17,6 @@ use crate::{client::ExpectedValues, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestLatencyStrict4B" unaffected_shards_keep_low_latency "Test: operations on unaffected shards during a change";
-    "4B" Extra "TestIdleStorageStrict4B" idle_groups_store_each_shard_once "Test: storage after shards have moved back and forth";
     "4B" Extra "TestWaitingClientsStrict4B" rejected_requests_keep_log_short "Test: log size while clients wait for a shard";
 };
 
@@ -102,39 +101,6 @@ async fn measure_operation_latency(
     }
 }
 
-/// How long the groups may take to delete their copies of transferred shards. It allows for many
-/// configuration changes, each of which may take a second.
-const SHARD_DELETION_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Goal: once the groups are idle, every shard is stored once per server, with little overhead.
-/// Method: the test follows the official test of challenge 1, but no client reads before the bytes
-/// are counted, so the shard transfers alone must clean up. The official bound applies, without an
-/// extra ten percent of slack.
-async fn idle_groups_store_each_shard_once(sim: Sim) {
-    let cfg = Config::make_without_real_clock_latency(&sim, false, Some(1)).begin_with_test_title();
-    let mut ck = cfg.make_client();
-    cfg.join(&[0]).await;
-    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 30, 1000).await;
-    for _ in 0..3 {
-        cfg.join(&[1]).await;
-        cfg.leave(&[0]).await;
-        cfg.join(&[2]).await;
-        cfg.leave(&[1]).await;
-        cfg.join(&[0]).await;
-        cfg.leave(&[2]).await;
-    }
-    cfg.join(&[1, 2]).await;
-    sleep(Duration::from_secs(5)).await;
-    let (start, most) = (Instant::now(), 117_000);
-    while cfg.storage_size() > most && start.elapsed() < SHARD_DELETION_TIMEOUT {
-        sleep(Duration::from_millis(100)).await;
-    }
-    let total = cfg.storage_size();
-    sim.check(total <= most, format!("{total} bytes are stored, but at most {most} are allowed"));
-    values.verify_all_keys(&mut ck).await;
-    cfg.end();
-}
-
 /// Goal: a log stays short even if every new entry in it is rejected. Method: a dead group leaves,
 /// and clients keep asking the new owner for shards that cannot arrive. Error: a server checks the
 /// size of its log only after entries that change its state.
@@ -166,7 +132,7 @@ async fn rejected_requests_keep_log_short(sim: Sim) {
          reject requests, but maxraftstate is \
          {RAFT_STATE_BYTES_MAX}: a rejected entry takes up space too, so check the size after every entry"
     );
-    let judging = sim.judge_other_rule("shard-log-stays-short");
+    let judging = sim.judge_rule();
     // The official tests also allow a log to grow to eight times `maxraftstate`.
     sim.check_with_symptom(Symptom::LogTooLarge, size <= 8 * RAFT_STATE_BYTES_MAX, message);
     drop(judging);

@@ -6,7 +6,7 @@ use linearizability::AnnotationKind;
 use shardctrler::N_SHARDS;
 use shardctrler_suite::interface::NEWEST;
 use shardkv::key2shard;
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -16,16 +16,13 @@ use crate::{
     group::SERVERS_PER_GROUP,
     ms,
     random_ops::RandomOpClients,
-    views,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPartitionsStrict4B" one_server_per_group_is_cut_off "Test: partitions inside groups, and from the controller";
     "4B" Extra "TestControllerCrashesStrict4B" controller_crashes "Test: the controller's leader crashes";
     "4B" Extra slow "TestDeadTakerStrict4B" receiving_group_is_down "Test: a crashed group blocks only its own shards";
-    "4B" Extra "TestSilentGroupStrict4B" old_owner_is_shut_down "Test: a clerk gives up on a group that has shut down";
     "4B" Extra "TestCrashedHandOverStrict4B" group_crashes_during_transfer "Test: groups crash at any step of a shard transfer";
-    "4B" Extra "TestIdleRestartStrict4B" transfers_resume_after_restart_without_clients "Test: restarted groups finish shard transfers without client requests";
     "4B" Extra slow "TestEverythingStrict4B" all_faults_combined "Test: crashes, partitions and configuration changes, linearizable";
 };
 
@@ -150,32 +147,6 @@ async fn receiving_group_is_down(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: a clerk finds the new owner of a shard even if the old owner cannot reject its request.
-/// Method: a clerk uses group 0. That group hands over all its shards and is shut down. Then the
-/// clerk reads again.
-/// Error: the clerk asks the controller again only after a reply that says that it has asked the
-/// wrong group.
-async fn old_owner_is_shut_down(sim: Sim) {
-    const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
-    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
-    let (mut stale, values) = join_first_group_and_put_ten_keys(&cfg).await;
-    cfg.join(&[1]).await;
-    cfg.leave(&[0]).await;
-    cfg.wait_for_shard_transfers(&[0, 1], SHARD_TRANSFER_TIME_MAX).await;
-    values.verify_all_keys(&mut cfg.make_client()).await;
-    cfg.shutdown_group(0);
-    let read = tokio::time::timeout(REPLY_TIMEOUT, values.verify_key(&mut stale, 0)).await;
-    sim.check_with_symptom(
-        Symptom::Waiting,
-        read.is_ok(),
-        format!(
-            "a Get got no answer within {REPLY_TIMEOUT:?} after the group that used to own \
-            its shard was shut down"
-        ),
-    );
-    cfg.end();
-}
-
 /// Goal: each step of a shard transfer is in a log before the next begins.
 /// Method: a few milliseconds after a change, the whole sending or receiving group crashes and
 /// restarts. Across rounds and seeds, the crashes hit every moment of the transfer.
@@ -196,31 +167,6 @@ async fn group_crashes_during_transfer(sim: Sim) {
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
     cfg.check_that_transfers_finish().await;
-    cfg.end();
-}
-
-/// Goal: groups that restart during shard transfers finish them without any client request, so a
-/// new leader must commit the entries that earlier leaders left.
-/// Method: all groups crash a few milliseconds after a change, restart, and are left idle.
-async fn transfers_resume_after_restart_without_clients(sim: Sim) {
-    let cfg =
-        Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
-    let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
-    if views::has_settled(&cfg.running_servers(0)[0], 0).is_none() {
-        // Without this method, the test would need a Get to see whether a shard has arrived. That
-        // Get would make the leader commit its old entries, which it must do without any request.
-        sim.skip("this test needs the optional method ShardKvServer::has_settled()");
-    }
-    for round in 0..12 {
-        let (to, from) = if round % 2 == 0 { (1, 0) } else { (0, 1) };
-        cfg.join(&[to]).await;
-        cfg.leave(&[from]).await;
-        sleep(ms(cfg.random_number_for_faults(250))).await;
-        (0..3).for_each(|group| cfg.shutdown_group(group));
-        (0..3).for_each(|group| cfg.start_group(group));
-        cfg.check_that_transfers_finish().await;
-    }
-    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 

@@ -24,6 +24,7 @@ pub(super) fn cases() -> Vec<Case> {
         rules::serving::CASES,
         rules::transfers::CASES,
         rules::recovery::CASES,
+        rules::scripts::CASES,
         ownership::CASES,
         faults::CASES,
         bounds::CASES,

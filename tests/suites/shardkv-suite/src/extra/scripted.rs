@@ -11,11 +11,11 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestJoinLeaveScripted4B" join_leave "Test: groups join and leave, with a scripted controller";
     "4B" Extra "TestTwoDirectionsScripted4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";
     "4B" Extra "TestRotationScripted4B" shards_rotate_through_three_groups "Test: shards are reassigned before they arrive, with a scripted controller";
     "4B" Extra slow "TestNobodyScripted4B" unassigned_shards "Test: unassigned shards, with a scripted controller";
     "4B" Extra "TestYourOwnScripted4B" user_defined_script "Test: the script in SHARD_SCRIPT";
+    "4B" Alias "TestSwapStrict4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";
 };
 
 /// How long the groups may take to reach the last configuration with no shard in transit.
@@ -26,23 +26,6 @@ const PAUSE_BETWEEN_CONFIGS: Duration = Duration::from_millis(300);
 const KEY_COUNT: usize = 10;
 /// The default script of `TestYourOwnScripted4B`.
 const DEFAULT_SHARD_SCRIPT: &str = "0000000000 0000011111 2222211111 1122211111 0000011111";
-
-/// Goal: groups that join take over their shards, and groups that leave hand them over.
-/// Method: after each configuration has taken effect, every key is checked and appended to.
-async fn join_leave(sim: Sim) {
-    let (cfg, script) = ScriptedController::start(&sim, false, Some(1000));
-    let mut client = cfg.make_client();
-    script.add_configuration(&cfg, "0000000000");
-    let mut values = ExpectedValues::put_random_values(&cfg, &mut client, KEY_COUNT, 10).await;
-    for shards in
-        ["0000011111", "0011122221", "2211122221", "2222222222", "0022222222", "0000000000"]
-    {
-        add_configuration_and_wait(&cfg, &script, shards).await;
-        values.verify_and_append(&cfg, &mut client, 10).await;
-    }
-    values.verify_all_keys(&mut client).await;
-    cfg.end();
-}
 
 /// Goal: two groups that send shards to each other at the same time do not deadlock.
 /// Method: the groups exchange shards six times on an unreliable network, while clients append.

@@ -1,7 +1,7 @@
 //! Directed tests of a clerk whose messages are lost or late while its shard moves.
 
 use kvsrv1::{Error, KvClerk};
-use kvsrv1_suite::Client;
+use kvsrv1_suite::{Client, UncertainPut};
 use shardkv1::{Clerk, shardcfg::Gid};
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
@@ -14,6 +14,7 @@ pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestLateClerk5A" late_clerk_5a "Test (5A): requests reach a group after their shard has left";
     "shardkv1" Extra "TestDepartedGroup5A" departed_group_5a "Test (5A): a clerk calls a group that is gone";
     "shardkv1" Extra "TestOvertakenClerk5A" overtaken_clerk_5a "Test (5A): a shard moves during a call";
+    "shardkv1" Extra "TestSlowServers5A" slow_servers_5a "Test (5A): each message of a clerk takes ten seconds";
 };
 
 /// A single group and its clerk follow the rules of Lab 2, also when replies are lost.
@@ -22,6 +23,15 @@ async fn lost_replies_5a(sim: Sim) {
     let mut client = harness.make_client();
     client.check_lost_replies(&harness.group(1).names()).await;
     client.check_lost_requests(&harness.group(1).names()).await;
+    harness.tester.end_section();
+}
+
+/// Each request and each reply of some Puts and Gets is held for ten seconds in turn. Then the
+/// servers are silent, or cannot commit, for that long. An attempt that has timed out may have been
+/// executed, or may be executed later.
+async fn slow_servers_5a(sim: Sim) {
+    let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
+    harness.group(1).check_slow_calls(|| harness.make_client(), UncertainPut::MayBeAbandoned).await;
     harness.tester.end_section();
 }
 
@@ -128,10 +138,10 @@ async fn overtake_clerks(mut fixture: Fixture, rounds: &[(Gid, Fate)]) {
             // The new group serves the shards, so from now on the two calls decide the rule.
             tester.judge_rule_if(!fate.loses_reply())
         };
-        let calls = ["Put", "Get"].map(|call| format!("{story} The {call}"));
-        let put = tester.expect_return(&calls[0], writer.put(&keys[0], &value, version));
-        let get = tester.expect_return(&calls[1], reader.get(&keys[1]));
-        let (put, get, _judging) = tokio::join!(biased; put, get, move_shards);
+        let (put, get) = (writer.put(&keys[0], &value, version), reader.get(&keys[1]));
+        let subject = format!("{story} At least one of the two");
+        let calls = tester.expect_return(&subject, async { tokio::join!(biased; put, get) });
+        let ((put, get), _judging) = tokio::join!(biased; calls, move_shards);
         if let Err(error) = get {
             sim.fail(format!("{story} The Get returned {error}, although its key exists."));
         }

@@ -172,21 +172,21 @@ async fn interrupted_change_5b(sim: Sim) {
     fixture.tester.end_section();
 }
 
-/// A controller stalls just before it publishes a join. It continues after others have completed
+/// A controller stalls at the end or the start of a join. It continues after others have completed
 /// that join and the group has left again, and must not change the configuration.
 async fn late_publication_5c(sim: Sim) {
-    wake_replaced_controllers(sim, &[Step::Publish], false).await;
+    wake_replaced_controllers(sim, &[Step::Publish, Step::Freeze], false).await;
 }
 
 /// A controller continues a join after others have completed it and the group has left again. In
 /// the last round, that group has been shut down.
 async fn superseded_controller_5c(sim: Sim) {
-    wake_replaced_controllers(sim, &[Step::Freeze, Step::Publish, Step::Install], true).await;
+    wake_replaced_controllers(sim, &[Step::Publish, Step::Install], true).await;
 }
 
-/// Runs one round for each step at which a controller stalls. The current configuration decides the
-/// test's rule. If `judges_all_harm`, so do the controller's return and the keys.
-async fn wake_replaced_controllers(sim: Sim, steps: &[Step], judges_all_harm: bool) {
+/// Runs one round for each step at which a controller stalls. The test's own rule is about the
+/// controller's return if `is_about_return`, and otherwise about the current configuration.
+async fn wake_replaced_controllers(sim: Sim, steps: &[Step], is_about_return: bool) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.initializes_controllers = true;
     for &step in steps {
@@ -204,16 +204,20 @@ async fn wake_replaced_controllers(sim: Sim, steps: &[Step], judges_all_harm: bo
         );
         let expected = fixture.observer.query().await;
         old.interceptor.resume();
-        let _judging = fixture.tester.judge_rule_if(judges_all_harm);
+        let judge = |is_own, id| if is_own { sim.judge_rule() } else { sim.judge_other_rule(id) };
+        let judging = judge(is_about_return, "shardkv1-replaced-controller-returns");
         fixture.tester.expect_return(&format!("{story} Its change_config_to"), old.call).await;
+        drop(judging);
         let found = fixture.observer.query().await;
-        sim.check_rule(
+        let judging = judge(!is_about_return, "shardkv1-old-change-not-published");
+        sim.check(
             found == expected,
             format!(
                 "{story} It has replaced configuration {} with one that has the number {}.",
                 expected.num, found.num
             ),
         );
+        drop(judging);
         fixture.check_keys_with_story(&story).await;
     }
     fixture.tester.end_section();

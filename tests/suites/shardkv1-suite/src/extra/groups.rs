@@ -18,7 +18,6 @@ pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestPutDuringFreeze5A" put_during_freeze_5a "Test (5A): a Put arrives while a freeze is being committed";
     "shardkv1" Extra "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
     "shardkv1" Extra "TestMoveAfterRestart5A" move_after_restart_5a "Test (5A): a move is the first request after a restart";
-    "shardkv1" Extra "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
 };
 
 const SNAPSHOT_CAUSE: StatedCause<'_> = (
@@ -123,12 +122,20 @@ async fn put_during_moves(mut fixture: Fixture, timings: &[PutTiming]) {
             let (mut client, version) = (harness.make_client(), fixture.versions[shard]);
             fixture.check_key("No shard is moving.", &mut client, shard).await;
             let (key, value) = (key_in_shard(shard), value_of(shard, version + 1));
-            puts.push(async move { (shard, client.put(&key, &value, version).await) });
+            let sim = tester.sim().clone();
+            puts.push(async move {
+                let (called, result) = (sim.now(), client.put(&key, &value, version).await);
+                (shard, result, [called, sim.now()])
+            });
         }
+        let began = tester.sim().now();
         let (change, links) = if timing == PutTiming::BeforeFreezeIsApplied {
             begin_leave_without_commits(&mut fixture).await
         } else {
-            (fixture.pause_change_before(Step::Install).await, Vec::new())
+            let change = fixture.pause_change_before(Step::Install).await;
+            // The freezes of other shards may still be under way, and no Put may race with those.
+            sleep(SECOND / 4).await;
+            (change, Vec::new())
         };
         if timing == PutTiming::AfterRestart {
             fixture.restart_from_snapshots().await;
@@ -143,15 +150,16 @@ async fn put_during_moves(mut fixture: Fixture, timings: &[PutTiming]) {
             .expect_return("A Put that began while its shard was moving", tester.run_all(puts));
         let (results, ()) = tokio::join!(biased; puts, finish);
         let mut client = harness.make_client();
-        for (shard, result) in results {
+        for (shard, result, [called, returned]) in results {
             let (key, version) = (key_in_shard(shard), fixture.versions[shard]);
             let found = tester.expect_return("a Get", client.get(&key)).await;
             let is_unchanged = found == Ok((value_of(shard, version), version));
             let _judging = tester.judge_rule_if(is_decisive);
             if is_unchanged && result.is_ok() {
                 let (event, cause) = timing.event_and_cause();
+                let events = events_of_lost_put([began, called, returned, tester.sim().now()]);
                 tester.fail_with_cause(
-                    format!("{event}, but {key} in shard {shard} still has its old value."),
+                    format!("{event}, but {key} in shard {shard} still has its old value.{events}"),
                     cause,
                 );
             }
@@ -160,6 +168,18 @@ async fn put_during_moves(mut fixture: Fixture, timings: &[PutTiming]) {
         fixture.check_keys_with_story("A Put began while its shard was moving.").await;
     }
     tester.end_section();
+}
+
+/// Formats the events around a lost Put at these times, each on a new line.
+fn events_of_lost_put(times: [Duration; 4]) -> String {
+    let events = [
+        "a controller begins to move the shard",
+        "a client calls Put",
+        "the Put returns OK",
+        "after the move, a Get returns the old value",
+    ];
+    let line = |(at, event): (&Duration, _)| format!("\n{:9.3} s  {event}", at.as_secs_f64());
+    times.iter().zip(events).map(line).collect()
 }
 
 /// Holds back the replies within group 2, so that it commits nothing, and begins its leave. Returns
@@ -237,14 +257,11 @@ async fn send_again(harness: &Harness, requests: &[SentRequest], kind: &str) -> 
     is_answered
 }
 
-/// Every request of a controller must be harmless when it arrives again much later, as it does if a
-/// second controller works on the same change and is slow.
-///
-/// The requests of a join are repeated after that join, after the leave, and after another join.
-/// Then the same happens with restarts from snapshots, which must contain each shard's number.
-async fn late_controller_requests_5c(sim: Sim) {
-    let rounds = [(0, false), (1, false), (2, false), (2, true), (3, true)];
-    check_late_requests(Fixture::start(&sim, Some(1000)).await, &rounds, None).await;
+/// Sends all requests to the groups again, each to the present leader of its group.
+pub(super) async fn send_all_again(harness: &Harness, requests: &[SentRequest]) {
+    for kind in ["delete", "freeze", "install", "step"] {
+        send_again(harness, requests, kind).await;
+    }
 }
 
 /// Repeats the requests of a join in several rounds, and ends the test. Each round has the number
@@ -252,7 +269,7 @@ async fn late_controller_requests_5c(sim: Sim) {
 pub(super) async fn check_late_requests(
     mut fixture: Fixture,
     rounds: &[(usize, bool)],
-    own_rule: Option<&str>,
+    own_rule: &str,
 ) {
     let sim = fixture.tester.sim().clone();
     let (mut requests, mut previous_round) = (Vec::new(), None);
@@ -281,7 +298,7 @@ pub(super) async fn check_late_requests(
             let is_decisive =
                 is_answered && kind != "Put" && (!has_restarted || fixture.has_snapshot());
             let _judging = is_decisive.then(|| {
-                if own_rule == Some(rule) { sim.judge_rule() } else { sim.judge_other_rule(rule) }
+                if own_rule == rule { sim.judge_rule() } else { sim.judge_other_rule(rule) }
             });
             fixture.check_keys_after(&event, (id, &cause)).await;
         }

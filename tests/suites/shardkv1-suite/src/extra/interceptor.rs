@@ -188,7 +188,24 @@ struct Link {
 }
 
 impl Link {
-    async fn forward(self, method: String, bytes: Vec<u8>) -> Option<Vec<u8>> {
+    fn spawn_call(
+        &self,
+        method: &str,
+        bytes: Vec<u8>,
+        fields: Option<String>,
+    ) -> oneshot::Receiver<Vec<u8>> {
+        let (sender, receiver) = oneshot::channel();
+        tokio::spawn(self.clone().forward(method.into(), bytes, fields, sender));
+        receiver
+    }
+
+    async fn forward(
+        self,
+        method: String,
+        bytes: Vec<u8>,
+        fields: Option<String>,
+        mut caller: oneshot::Sender<Vec<u8>>,
+    ) -> Option<()> {
         let Link { interceptor, endpoints, server } = self;
         let (position, fault) = interceptor.record(&server, &method, bytes.clone());
         if matches!(fault, Some(Fault::Pause | Fault::PauseAndLose)) {
@@ -208,23 +225,37 @@ impl Link {
                 net.lose_held(end);
             });
         }
-        let reply = endpoints.endpoint_to(&server).forward(&method, bytes).await?;
+        let call =
+            endpoints.endpoint_to(&server).forward_described(&method, bytes, fields.as_deref());
+        let reply = tokio::select! {
+            biased;
+            reply = call => reply?,
+            // Dropping the call makes the trace show that the controller has given up.
+            () = caller.closed() => return None,
+        };
         if server == SERVER_NAME && contains(&reply, "server-") {
             interceptor.has_seen_names.store(true, Ordering::Relaxed);
         }
         if let Some(request) = interceptor.sent.lock().get_mut(position) {
             request.has_values_in_reply = contains(&reply, VALUE_MARKER);
         }
-        Some(reply)
+        caller.send(reply).ok()
     }
 }
 
 impl Carrier for Link {
     fn call(&self, _: u64, method: &str, bytes: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
-        let reply = self.clone().forward(method.into(), bytes);
-        let (sender, receiver) = oneshot::channel();
-        tokio::spawn(async move { reply.await.map(|reply| sender.send(reply)) });
-        receiver
+        self.spawn_call(method, bytes, None)
+    }
+
+    fn call_described(
+        &self,
+        _: u64,
+        method: &str,
+        bytes: Vec<u8>,
+        fields: String,
+    ) -> oneshot::Receiver<Vec<u8>> {
+        self.spawn_call(method, bytes, Some(fields))
     }
 
     fn server_name(&self, _: u64) -> Option<String> {

@@ -24,8 +24,15 @@ const CASES: &[Case] = cases! {
 };
 
 pub(crate) fn cases() -> Vec<Case> {
-    [clerks::CASES, groups::CASES, controllers::CASES, rules::sharded_service::CASES, CASES]
-        .concat()
+    [
+        clerks::CASES,
+        groups::CASES,
+        controllers::CASES,
+        rules::sharded_service::CASES,
+        rules::stages::CASES,
+        CASES,
+    ]
+    .concat()
 }
 
 /// The history must be linearizable while competing controllers move the shards that clients use.

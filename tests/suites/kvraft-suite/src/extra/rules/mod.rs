@@ -1,5 +1,6 @@
 //! The checks of the rules that `make next` shows. Each brings about one situation, and needs only
 //! the work of its own milestone and the earlier ones.
 
+pub(super) mod scripts;
 pub(super) mod service;
 mod stage;

@@ -1,12 +1,14 @@
 //! Checks of the key/value service, without and with snapshots.
 
-use std::time::Duration;
+use std::{pin::pin, time::Duration};
 
 use clients::{Story, wait_until};
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::stage::{ALL, FILLER_KEY, KEY, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others};
+use super::stage::{
+    ALL, FILLER_KEY, KEY, LONG_WATCH_TIME, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others,
+};
 use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -28,6 +30,10 @@ pub(crate) const CASES: &[Case] = cases! {
     "3B" Extra "TestLostReplyAndRestart3B" lost_reply_and_restart_3b "Test: a request is sent again after a restart from a snapshot (3B)";
     "3B" Extra "TestLostReplyAndInstall3B" lost_reply_and_install_3b "Test: a request is sent again to a server that has received a snapshot (3B)";
     "3B" Extra "TestLastCommandInSnapshot3B" last_command_in_snapshot_3b "Test: a snapshot contains the command at its index (3B)";
+    "3A" Alias "TestHealedGetStrict3A" get_at_old_leader_3a "Test: a replaced leader answers no Get (3A)";
+    "3A" Alias "TestStaleLeaderStrict3A" get_at_old_leader_3a "Test: a replaced leader answers no Get (3A)";
+    "3A" Alias "TestSilentLeaderStrict3A" cut_off_leader_3a "Test: a clerk leaves a leader that is cut off (3A)";
+    "3B" Alias "TestLaggingServerStrict3B" leader_from_snapshot_3b "Test: a server that has received a snapshot becomes the leader (3B)";
 };
 
 /// The key of a value that is longer than the log may be.
@@ -124,7 +130,7 @@ async fn uncommitted_put_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
     let leader = stage.cut_off_leader().await;
     let put = stage.start_put_at(leader, stage.cfg.make_client(&ALL), "x").await;
-    let is_waiting = timeout(2 * WATCH_TIME, put.call).await.is_err();
+    let is_waiting = timeout(LONG_WATCH_TIME, put.call).await.is_err();
     stage.story.check_rule(is_waiting, "That server could commit nothing, but the Put returned.");
     stage.cfg.finish();
 }
@@ -162,6 +168,7 @@ async fn cut_off_leader_3a(sim: Sim) {
 
 /// Goal: a leader that has been replaced does not answer a Get from its own map.
 /// Method: the leader is cut off, the others execute a Put, and a client reads from the old leader.
+/// That Get must return the new value once the partition has healed.
 /// Error: a Get does not go through the log.
 async fn get_at_old_leader_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
@@ -169,15 +176,27 @@ async fn get_at_old_leader_3a(sim: Sim) {
     let old = stage.cut_off_leader().await;
     stage.put(&others(old), "new").await;
     let before = stage.request_count(old);
-    let answer = timeout(WATCH_TIME, stage.cfg.make_client(&[old]).get(KEY)).await;
+    let mut client = stage.cfg.make_client(&[old]);
+    let number = client.number();
+    let mut get = pin!(client.get(KEY));
+    // After the short wait, the Get's first handler is still there when the partition heals.
+    let answer = timeout([LONG_WATCH_TIME, EXECUTION_TIME][sim.variant(2)], &mut get).await;
     if answer.is_err() && stage.request_count(old) == before {
-        sim.skip("the clerk did not send its Get to the replaced leader within a second");
+        sim.skip("the clerk did not send its Get to the replaced leader in time");
     }
     let got = answer.as_deref().unwrap_or_default();
     let outcome = format!("Get({KEY}) could reach only server {old}, and returned {got:?}.");
     // A clerk that gives up returns some other value.
     stage.story.check_rule(got != "old", &outcome);
     stage.story.check(answer.is_err(), outcome);
+    stage.cfg.connect_all();
+    stage.cfg.connect_client(number, &ALL);
+    stage.story.add(format!("A Get waited at server {old}, and the partition healed."));
+    let judging = sim.judge_other_rule("kv-lost-command-retried");
+    let got = stage.story.complete("That Get", get).await;
+    drop(judging);
+    let _judging = (got != "old").then(|| sim.judge_other_rule("kv-own-command-applied"));
+    stage.story.check_value(KEY, &got, "new");
     stage.cfg.finish();
 }
 
@@ -331,7 +350,7 @@ async fn restart_from_snapshot_3b(sim: Sim) {
 
 /// Goal: a server that receives the leader's snapshot replaces its own state with it.
 /// Method: a follower is cut off while the others write and trim their logs. It catches up, and is
-/// then the only server of its partition that can win an election.
+/// then the only server that can win an election.
 /// Error: the service ignores a snapshot that arrives on the apply channel.
 async fn leader_from_snapshot_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
@@ -343,7 +362,8 @@ async fn leader_from_snapshot_3b(sim: Sim) {
     let lagging = stage.cut_off_follower().await;
     stage.put(&others(lagging), "early").await;
     stage.force_snapshot(&others(lagging)).await;
-    stage.judge_value(&stage.catch_up_and_promote(lagging).await, "early", stale).await;
+    stage.catch_up_and_promote(lagging).await;
+    stage.judge_value(&ALL, "early", stale).await;
     stage.cfg.finish();
 }
 
@@ -370,9 +390,9 @@ async fn lost_reply_and_install_3b(sim: Sim) {
     let lagging = stage.cut_off_follower().await;
     let append = stage.lose_reply(true, "+").await;
     stage.force_snapshot(&others(lagging)).await;
-    let majority = stage.catch_up_and_promote(lagging).await;
-    stage.resend(append, &majority).await;
-    stage.judge_single_append(&majority).await;
+    stage.catch_up_and_promote(lagging).await;
+    stage.resend(append, &ALL).await;
+    stage.judge_single_append(&ALL).await;
     stage.cfg.finish();
 }
 

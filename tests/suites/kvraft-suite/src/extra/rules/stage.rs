@@ -14,6 +14,8 @@ pub(super) const KEY: &str = "k";
 pub(super) const RAFT_STATE_BYTES_MAX: usize = 1000;
 /// How long a call is watched that must not return.
 pub(super) const WATCH_TIME: Duration = Duration::from_secs(1);
+/// The same, if the call's timeouts must fire meanwhile.
+pub(super) const LONG_WATCH_TIME: Duration = Duration::from_secs(10);
 /// The IDs of the servers.
 pub(super) const ALL: [usize; 3] = [0, 1, 2];
 
@@ -121,7 +123,7 @@ impl Stage {
     }
 
     /// Reads [`KEY`] with a new client of these servers.
-    async fn get(&self, servers: &[usize]) -> String {
+    pub(super) async fn get(&self, servers: &[usize]) -> String {
         self.story.complete("A Get", self.cfg.make_client(servers).get(KEY)).await
     }
 
@@ -215,24 +217,15 @@ impl Stage {
 
     /// Cuts a follower off from the other servers, and returns its ID.
     pub(super) async fn cut_off_follower(&self) -> usize {
-        let [follower, _] = others(self.leader().await);
-        self.cfg.partition(&others(follower), &[follower]);
+        let follower = self.cfg.cluster().cut_off_follower().await;
         self.story.add(format!("Server {follower} was cut off."));
         follower
     }
 
-    /// Lets the cut-off server `lagging` catch up, and leaves it in a majority in which only it can
-    /// win an election. Returns that majority.
-    pub(super) async fn catch_up_and_promote(&self, lagging: usize) -> [usize; 2] {
-        let [one, other] = others(lagging);
-        self.cfg.partition(&[lagging, one], &[other]);
-        // The server `other` misses this entry, so `lagging` will not vote for it.
-        let mut client = self.cfg.make_client(&[lagging, one]);
-        let subject = format!("A Put that needs the lagging server {lagging}");
-        self.story.complete(&subject, client.put("late", "x")).await;
-        self.cfg.partition(&[lagging, other], &[one]);
-        self.story.add(format!("Server {lagging} caught up, and then only it could be elected."));
-        [lagging, other]
+    /// Lets the cut-off server `lagging` catch up, and makes it the leader.
+    pub(super) async fn catch_up_and_promote(&self, lagging: usize) {
+        self.cfg.cluster().catch_up_and_promote(lagging).await;
+        self.story.add(format!("Server {lagging} caught up, and was elected."));
     }
 
     /// Crashes and restarts all servers.

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use kvsrv1::KvClerk;
-use kvsrv1_suite::{CALL_TIME_LIMIT, Client};
+use kvsrv1_suite::{CALL_TIME_LIMIT, Client, UncertainPut};
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
     counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
     directed::{RETRIED_SUBMIT, poll, wait_for_leader, wait_for_value},
-    extra::{check_preempted_submits, find_raft_mutex},
     interface::{leader_known_to, new_clerk},
     service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
 };
@@ -29,6 +28,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" Extra "TestRacingPuts4B" racing_puts_4b "Test: two Puts with one version arrive together (4B)";
     "kvraft1" Extra "TestCrashedLeader4B" crashed_leader_4b "Test: a clerk finds the next leader (4B)";
     "kvraft1" Extra "TestReportedLeader4B" reported_leader_4b "Test: a clerk reports the leader (4B)";
+    "kvraft1" Extra "TestSlowServers4B" slow_servers_4b "Test: each message of a clerk takes ten seconds (4B)";
 };
 
 /// The value of `maxraftstate` in the tests with snapshots.
@@ -88,15 +88,14 @@ async fn follower_submit_4a(sim: Sim) {
 }
 
 /// Ten increments are submitted to the leader at once, and their calls must return the values 1 to
-/// 10, each exactly once. Where the test can pause a thread, it then also makes the checks of
-/// `TestPreemptedSubmit4A`.
+/// 10, each exactly once.
 async fn outputs_4a(sim: Sim) {
     let (counters, leader) = start_with_leader(&sim).await;
     let server = counters.server(leader);
     let term = server.term();
     let story = format!("Ten increments were submitted at once to the leader, server {leader}.");
     let calls = [(); 10].map(|()| server.clone().submit_until_crash(INCREMENT_COMMAND));
-    let calls = counters.tester.run_all(calls);
+    let calls = counters.group.cluster.on_behalf_of(leader, || counters.tester.run_all(calls));
     let is_applied = || server.value() == 10 && server.term() == term;
     let outputs =
         counters.tester.judge_return(&format!("{story} One call"), calls, is_applied).await;
@@ -113,9 +112,6 @@ async fn outputs_4a(sim: Sim) {
         values.iter().copied().eq(1..=10),
         format!("{story} They returned {values:?} instead of the values 1 to 10."),
     );
-    if let Ok(preempter) = find_raft_mutex(&counters, leader) {
-        check_preempted_submits(&counters, leader, preempter).await;
-    }
     counters.tester.end_section();
 }
 
@@ -127,7 +123,7 @@ async fn replace_busy_leader(counters: &CounterCluster) -> (String, impl Future 
     let leader = counters.leader();
     let (majority, _) = group.put_leader_in_minority(leader);
     let calls = [(); 5].map(|()| counters.server(leader).submit_until_crash(Command::Dec));
-    let calls = tester.run_all(calls);
+    let calls = group.cluster.on_behalf_of(leader, || tester.run_all(calls));
     tester.expect_return(RETRIED_SUBMIT, counters.submit(INCREMENT_COMMAND, &majority)).await;
     let story = format!(
         "Server {leader} was cut off as the leader, and got five commands. The other servers then \
@@ -336,5 +332,14 @@ async fn reported_leader_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
     let mut client = service.create_client();
     service.group.check_reported_leader(&mut client, |clerk| Some(leader_known_to(clerk))).await;
+    service.tester.end_section();
+}
+
+/// Each request and each reply of some Puts and Gets is held for ten seconds in turn. Then the
+/// servers are silent, or cannot commit, for that long. An attempt that has timed out may have been
+/// executed, or may be executed later.
+async fn slow_servers_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    service.group.check_slow_calls(|| service.create_client(), UncertainPut::HasHappened).await;
     service.tester.end_section();
 }

@@ -2,3 +2,4 @@
 //! the work of its own milestone and the earlier ones.
 
 pub(super) mod server_and_lock;
+pub(super) mod slow_peers;

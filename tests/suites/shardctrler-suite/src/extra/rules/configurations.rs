@@ -4,8 +4,8 @@ use std::{pin::pin, time::Duration};
 
 use clients::{Story, wait_until};
 use shardctrler::{Config as ShardConfig, ConfigNum, Gid, N_SHARDS};
-use simulator::{Case, RuleGuard, Sim, cases};
-use tokio::time::timeout;
+use simulator::{Case, RuleGuard, Sim, Slow, SlowPeers, SlowRound, cases};
+use tokio::time::{sleep, timeout};
 
 use self::Change::{Join, Leave, Move};
 use crate::{
@@ -26,12 +26,18 @@ pub(crate) const CASES: &[Case] = cases! {
     "4A" Extra "TestUnevenStart4A" uneven_start_4a "Test: Join and Leave even out earlier Moves (4A)";
     "4A" Extra "TestLostReply4A" lost_reply_4a "Test: a change whose reply is lost is made once (4A)";
     "4A" Extra "TestSeveralGroups4A" several_groups_4a "Test: a change of several groups creates one configuration (4A)";
+    "4A" Extra "TestChangeAtOldLeader4A" change_at_old_leader_4a "Test: a Join that a replaced leader has accepted is not lost (4A)";
+    "4A" Extra "TestSlowServers4A" slow_servers_4a "Test: each message of a clerk takes ten seconds (4A)";
+    "4A" Alias "TestStaleLeaderStrict4A" query_at_old_leader_4a "Test: a replaced leader answers no Query (4A)";
+    "4A" Alias "TestMinimalMovementStrict4A" larger_shares_4a "Test: the groups that own the most keep the larger shares (4A)";
 };
 
 /// The IDs of the servers.
 const ALL: [usize; 3] = [0, 1, 2];
 /// After this time, a request that can be executed has been.
 const EXECUTION_TIME: Duration = Duration::from_secs(1);
+/// How long a call is watched that must not return. The solution's timeouts fire meanwhile.
+const WATCH_TIME: Duration = Duration::from_secs(10);
 /// How long an election may take.
 const ELECTION_TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -191,13 +197,13 @@ async fn query_at_old_leader_4a(sim: Sim) {
     story.add("They executed the first Join.");
     let request_count = || cfg.cluster().net.count(cfg.cluster().name(old));
     let before = request_count();
-    let answer = timeout(EXECUTION_TIME, cfg.make_client(&[old]).query(NEWEST)).await;
+    let answer = timeout(WATCH_TIME, cfg.make_client(&[old]).query(NEWEST)).await;
     let num = answer.as_ref().map_or(0, |config| config.num);
     let outcome =
         format!("A Query could reach only server {old}, and returned configuration {num}.");
     if request_count() == before {
         story.check(answer.is_err(), outcome);
-        sim.skip("the clerk did not send its Query to the replaced leader within a second");
+        sim.skip("the clerk did not send its Query to the replaced leader");
     }
     story.check_rule(answer.is_err(), outcome);
     cfg.finish_test();
@@ -345,4 +351,71 @@ async fn several_groups_4a(sim: Sim) {
         stage.judge_next_number(&before);
     }
     stage.cfg.finish_test();
+}
+
+/// Goal: a change returns only if it has been made.
+/// Method: a Join waits at a leader that is cut off, while the others commit another command at its
+/// index. The partition heals at once, or after ten seconds.
+/// Error: the handler reports success after a timeout, or as soon as its index is applied.
+async fn change_at_old_leader_4a(sim: Sim) {
+    let stage = Stage::start(&sim);
+    let Stage { cfg, story, .. } = &stage;
+    story.complete("The first Query", cfg.make_client(&ALL).query(NEWEST)).await;
+    let old = stage.leader().await;
+    let others: Vec<usize> = ALL.into_iter().filter(|&i| i != old).collect();
+    cfg.partition(&others, &[old]);
+    story.add(format!("The leader, server {old}, was cut off from the other servers."));
+    story.complete("A Join at those servers", cfg.make_client(&others).join(groups(&[7]))).await;
+    let mut client = cfg.make_client(&[old]);
+    let number = client.number();
+    let join = tokio::spawn(async move { client.join(groups(&[8])).await });
+    sleep([WATCH_TIME, EXECUTION_TIME / 4][sim.variant(2)]).await;
+    cfg.connect_all();
+    cfg.connect_client(number, &ALL);
+    story.add("Until the partition healed, the Join of group 8 could reach only that server.");
+    story.complete("That Join", join).await.expect("the clerk does not panic");
+    let has_joined = stage.query(NEWEST).await.groups.contains_key(&8);
+    story.check_rule(has_joined, "Group 8 is missing, although its Join had returned.");
+    cfg.finish_test();
+}
+
+/// Goal: a timeout in the clerk or in a handler changes no result.
+/// Method: each request and each reply of a Join, a Move, a Query and a Leave is held for ten
+/// seconds in turn. Then the servers are silent, or cannot commit, for that long.
+/// Error: after a timeout, the clerk returns or takes a new serial number, or the handler answers.
+async fn slow_servers_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    stage.change(&Join(vec![1])).await;
+    let (cfg, slow) = (&stage.cfg, SlowPeers::new(&sim, &stage.cfg.cluster().net));
+    for (kind, rounds) in [(Slow::Message, 4), (Slow::Group, 1), (Slow::Commits, 1)] {
+        slow.run_sample(kind, rounds, &|round| Box::pin(check_slow_calls(cfg, round))).await;
+    }
+    cfg.finish_test();
+}
+
+async fn check_slow_calls(cfg: &Config, round: SlowRound) {
+    let mut client = cfg.make_client(&ALL);
+    let first = round.complete("A Query", client.query(NEWEST)).await.num;
+    let ends = ALL.map(|i| cfg.cluster().clerk_endpoint_name(client.number(), i));
+    round.watch_client(&format!("client {}", client.number()));
+    let check = |event: &str, ShardConfig { num, .. }, changes: ConfigNum| {
+        let wanted = first + changes;
+        round.check(
+            num == wanted,
+            format!("{event}, the clerk got configuration {num} instead of {wanted}."),
+        );
+    };
+    let calls = async {
+        check("After a Join", round.complete("A Join", client.join(groups(&[2]))).await, 1);
+        check("After a Move", round.complete("A Move", client.move_shard(0, 1)).await, 2);
+        check("From a Query", round.complete("A Query", client.query(first + 1)).await, 1);
+        check("After a Leave", round.complete("A Leave", client.leave(&[2])).await, 3);
+        round.settle().await;
+        check("In the end", round.complete("A Query", client.query(NEWEST)).await, 3);
+    };
+    tokio::select! {
+        biased;
+        () = cfg.cluster().route_to_leader(&ends) => {}
+        () = calls => {}
+    }
 }

@@ -6,6 +6,7 @@
 //! slower solution may miss the race, and the run is then skipped.
 
 pub(super) mod recovery;
+pub(super) mod scripts;
 pub(super) mod serving;
 mod stage;
 pub(super) mod transfers;

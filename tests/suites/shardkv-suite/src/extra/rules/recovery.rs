@@ -21,12 +21,16 @@ pub(crate) const CASES: &[Case] = cases! {
     "4B" Extra "TestDeletion4B" deletion_4b "Test: the old owner deletes a shard";
     "4B" Extra "TestDeletionAfterRestart4B" deletion_after_restart_4b "Test: a deletion survives the restart of both groups";
     "4B" Extra "TestLateDeletion4B" late_deletion_4b "Test: a late request deletes no shard that has returned";
+    "4B" Alias "TestSilentGroupStrict4B" old_owner_down_4b "Test: a clerk leaves a group that is down";
+    "4B" Alias "TestIdleRestartStrict4B" idle_group_4b "Test: a restarted group without clients passes a shard on";
+    "4B" Alias "TestRepeatedTransferStrict4B" repeated_install_4b "Test: a restarted group gets a shard a second time";
+    "4B" Alias "TestIdleStorageStrict4B" deletion_4b "Test: the old owner deletes a shard";
 };
 
 /// The labs' `maxraftstate` in the checks that decide when a snapshot is taken.
 const RAFT_STATE_BYTES_MAX: usize = 2000;
 /// A limit that forces a snapshot after every entry, as in the course's first challenge.
-const ALWAYS_SNAPSHOT: Option<usize> = Some(1);
+pub(super) const ALWAYS_SNAPSHOT: Option<usize> = Some(1);
 /// The length of a value that is much larger than all other state of a group.
 const LARGE_VALUE_BYTES: usize = 10_000;
 
@@ -60,7 +64,7 @@ async fn short_log_4b(sim: Sim) {
 }
 
 /// Skips the test unless a server of the group has a snapshot, or soon takes one.
-async fn require_snapshot(stage: &Stage, group: usize) {
+pub(super) async fn require_snapshot(stage: &Stage, group: usize) {
     let persisters = stage.cfg.group(group).cluster.persisters();
     let exists = || persisters.iter().any(|stored| stored.snapshot_size() > 0);
     let reason = "a group took no snapshot, although the log's limit was one byte";
@@ -92,28 +96,21 @@ async fn restart_in_transfer_4b(sim: Sim) {
 
 /// Goal: a server that receives the leader's snapshot replaces its own state with it.
 /// Method: a follower is cut off while its group gains a shard. It catches up, and is then the only
-/// server of its partition that can win an election.
+/// server that can win an election.
 /// Error: the service ignores a snapshot that arrives on the apply channel.
 async fn leader_from_snapshot_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, ALWAYS_SNAPSHOT).await;
-    let (leader, cluster) = (stage.leader(B).await, &stage.cfg.group(B).cluster);
-    let [lagging, other] = [1, 2].map(|step| (leader + step) % SERVERS_PER_GROUP);
-    stage.cfg.shutdown_server(B, lagging);
+    let cluster = &stage.cfg.group(B).cluster;
+    let lagging = cluster.cut_off_follower().await;
     let gid = stage.gid(B);
-    stage.story.add(format!("The log's limit was one byte. A follower of group {gid} crashed."));
+    stage
+        .story
+        .add(format!("The log's limit was one byte. A follower of group {gid} was cut off."));
     stage.move_to(B).await;
     stage.put("new").await;
     require_snapshot(&stage, B).await;
-    cluster.disconnect(other);
-    stage.cfg.start_server(B, lagging);
-    stage.story.add("The follower restarted, and the other one was cut off.");
-    // The server `other` misses this entry, so `lagging` will not vote for it.
-    let subject = "A Put of another key";
-    stage.story.complete(subject, stage.cfg.make_client().put(stage.keys[B], "x")).await;
-    stage.cfg.shutdown_server(B, leader);
-    cluster.connect(other);
-    stage.require(stage.leader(B).await == lagging, "the server that had lagged was not elected");
-    stage.story.add("It caught up, the leader crashed, and it was elected.");
+    cluster.catch_up_and_promote(lagging).await;
+    stage.story.add("The follower caught up, and was elected.");
     let _judging = sim.judge_rule();
     stage.expect(stage.key, "new").await;
     stage.cfg.end();

@@ -11,7 +11,7 @@ use tokio::{
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
     config::{Config, start_controller},
-    group::SERVERS_PER_GROUP,
+    group::{Delayed, SERVERS_PER_GROUP},
     ms,
 };
 
@@ -22,6 +22,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "4B" Extra "TestLostShard4B" lost_shard_4b "Test: a group stops serving a shard that it has lost";
     "4B" Extra "TestSwitchInLog4B" switch_in_log_4b "Test: a new leader knows its group's configuration";
     "4B" Extra "TestRejectedClerk4B" rejected_clerk_4b "Test: a clerk that is rejected finds the new owner";
+    "4B" Extra "TestOldLeader4B" old_leader_4b "Test: a Get and a Put wait at a replaced leader";
+    "4B" Alias "TestStaleLeaderStrict4B" old_leader_4b "Test: a Get and a Put wait at a replaced leader";
+    "4B" Alias "TestRejectionStrict4B" wrong_group_4b "Test: a group does not answer for another group's shard";
 };
 
 /// Goal: a clerk finds the group that owns a key, and that group stores the key's value.
@@ -156,4 +159,32 @@ async fn rejected_clerk_4b(sim: Sim) {
     }
     stage.story.check(has_moved_on, format!("It did not call the new owner within {PATIENCE:?}."));
     stage.cfg.end();
+}
+
+/// Goal: a leader that has been replaced answers no Get, and confirms no Put.
+/// Method: the leader is cut off, and the others execute a Put. A Get and a Put then reach only the
+/// old leader, until the partition heals at once or after ten seconds.
+/// Error: a Get does not go through the log, or a handler reports success after a timeout, or as
+/// soon as its index is applied.
+async fn old_leader_4b(sim: Sim) {
+    let (stage, mut reader) = Stage::start(&sim, 1, None).await;
+    let (Stage { cfg, story, key, .. }, old) = (&stage, stage.leader(A).await);
+    let [mut writer, other] = [(); 2].map(|()| cfg.make_client());
+    let (ends, mut servers) = (&cfg.shared.ends, cfg.group(A).server_names());
+    ends.delay(Delayed::Requests, vec![other.name().into()], vec![servers.remove(old)]);
+    ends.delay(Delayed::Requests, vec![reader.name().into(), writer.name().into()], servers);
+    cfg.group(A).cluster.disconnect(old);
+    story.add("Its leader was cut off from the other servers.");
+    stage.finish_put(stage.start_put(other, "new"), "new").await;
+    story.add("Until the partition healed, a Get and a Put of `other` reached only that leader.");
+    let heal = async {
+        sleep([PATIENCE, REACTION_TIME][sim.variant(2)]).await;
+        cfg.group(A).cluster.connect(old);
+        ends.end_delays();
+    };
+    let get = async { story.judge_value(key, &reader.get(key).await, "new", true) };
+    let calls = async { tokio::join!(biased; get, writer.put("other", "x"), heal) };
+    story.complete("One of them", calls).await;
+    story.judge_value("other", &stage.get("other").await, "x", true);
+    cfg.end();
 }

@@ -30,6 +30,12 @@ pub(crate) const CASES: &[Case] = cases! {
     "4B" Extra "TestSecondTransfer4B" second_transfer_4b "Test: a shard makes the same move twice";
     "4B" Extra "TestOtherShards4B" other_shards_4b "Test: the other shards are served during a transfer";
     "4B" Extra "TestOneSourceDown4B" one_source_down_4b "Test: a shard is served while another cannot arrive";
+    "4B" Alias "TestLateTransferStrict4B" second_transfer_4b "Test: a shard makes the same move twice";
+    "4B" Alias "TestMoveStrict4B" missed_configurations_4b "Test: a group learns of two configurations at once";
+    "4B" Alias "TestRejoinStrict4B" shards_move_4b "Test: shards move with their data while no client is active";
+    "4B" Alias "TestBothWaysStrict4B" group_is_ahead_4b "Test: a group that is ahead answers for an earlier transfer";
+    "4B" Alias "TestPassThroughStrict4B" reassigned_in_transit_4b "Test: a shard is reassigned before it has arrived";
+    "4B" Alias "TestJoinLeaveScripted4B" shards_move_4b "Test: shards move with their data while no client is active";
 };
 
 /// The index of the third group.
@@ -237,7 +243,7 @@ async fn rejected_put_4b(sim: Sim) {
 /// Error: a push is confirmed, or a deletion requested, as soon as Start() accepts the install.
 async fn uncommitted_install_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, None).await;
-    let leader = stage.transfer_without_commits(B, WATCH_TIME).await;
+    let leader = stage.transfer_without_commits(B, [WATCH_TIME, PATIENCE][sim.variant(2)]).await;
     let cluster = &stage.cfg.group(B).cluster;
     stage.cfg.shutdown_server(B, leader);
     (0..SERVERS_PER_GROUP).filter(|&i| i != leader).for_each(|i| cluster.connect(i));

@@ -2,3 +2,4 @@
 //! the work of its own milestone and the earlier ones.
 
 pub(super) mod sharded_service;
+pub(super) mod stages;

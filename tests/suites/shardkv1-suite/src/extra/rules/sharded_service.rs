@@ -28,6 +28,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestLateStepsAfterRestart5A" late_steps_after_restart_5a "Test (5A): the steps of a move arrive again after a restart";
     "shardkv1" Extra "TestUnmovedShards5A" unmoved_shards_5a "Test (5A): other shards are served while a move stalls";
     "shardkv1" Extra "TestStoredChange5B" stored_change_5b "Test (5B): a controller stops before it moves a shard";
+    "shardkv1" Alias "TestLateControllerRequests5C" late_steps_after_restart_5a "Test (5A): the steps of a move arrive again after a restart";
 };
 
 /// One controller stores the first configuration, and both it and another one must read it.
@@ -117,22 +118,26 @@ async fn returning_shards_5a(sim: Sim) {
 /// may change a shard.
 async fn repeated_steps_5a(sim: Sim) {
     let fixture = Fixture::start_without_changes(&sim, None).await;
-    check_late_requests(fixture, &[(0, false)], Some(REPEATED_STEP_RULE)).await;
+    check_late_requests(fixture, &[(0, false)], REPEATED_STEP_RULE).await;
 }
 
 /// The requests of a join arrive again after that join, after the group has left, and after it has
 /// joined again. None of them may change a shard.
 async fn late_steps_5a(sim: Sim) {
     let fixture = Fixture::start_without_changes(&sim, None).await;
-    check_late_requests(fixture, &[(0, false), (1, false), (2, false)], Some(OLD_STEP_RULE)).await;
+    check_late_requests(fixture, &[(0, false), (1, false), (2, false)], OLD_STEP_RULE).await;
 }
 
-/// The requests of a join arrive again after the group has left, and once more after both groups
-/// have restarted from snapshots. None of them may change a shard.
+/// The requests of a join arrive again after the group has left, and after both groups have
+/// restarted from snapshots, before and after its next join. None of them may change a shard.
 async fn late_steps_after_restart_5a(sim: Sim) {
     let fixture = Fixture::start_without_changes(&sim, Some(1000)).await;
-    check_late_requests(fixture, &[(0, false), (1, false), (1, true)], Some(SAVED_NUMBERS_RULE))
-        .await;
+    check_late_requests(
+        fixture,
+        &[(0, false), (1, false), (1, true), (2, true)],
+        SAVED_NUMBERS_RULE,
+    )
+    .await;
 }
 
 /// A join stalls before its first install. A shard that stays in group 1 must still be served.
