@@ -22,6 +22,8 @@ pub enum Judgement {
     Broken(JudgedRule),
     /// Nothing failed, but the situation did not come about, for this reason.
     NotArranged(String),
+    /// The test cannot check this design, for a reason that no other seed would change.
+    Inapplicable(String),
     /// Nothing wrong has happened, but something has not happened in time. The code may only be slow.
     MissedDeadline,
     /// Something else failed, such as the set-up or an invariant, or the code panicked or hung.

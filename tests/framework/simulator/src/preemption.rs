@@ -72,7 +72,7 @@ impl Sim {
     /// such mutex, or if this run does not support preemption. The search samples the calls, so
     /// `locks` must hold the mutex for a good part of its time: a thirtieth is enough.
     pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preempter {
-        self.try_preemption(locks).unwrap_or_else(|reason| self.skip(reason))
+        self.try_preemption(locks).unwrap_or_else(|reason| self.skip_for_design(reason))
     }
 
     /// Like [`Sim::preemption`], for a test that can go on without preemption.

@@ -29,7 +29,7 @@ pub use clients::{OpaqueCall, Operation, Outcome, opaque_call};
 pub use directed::{CALL_TIME_LIMIT, StatedCause};
 pub use endpoints::{CallDetector, Endpoints};
 pub use events::{trace_call, trace_configuration};
-pub use extra::{UncertainPut, pause_at_await};
+pub use extra::UncertainPut;
 pub use memory::CountingAllocator;
 pub use tester::{Reliability, SERVER_NAME, Tester};
 pub use workload::{PutCounts, numbered_keys, spawn_concurrent_writers};

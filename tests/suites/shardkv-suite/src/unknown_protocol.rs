@@ -14,5 +14,5 @@ pub(super) fn query_service(
     sim: &Sim,
     _: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
 ) -> Service {
-    sim.skip(OTHER_CONTROLLER_SKIP_REASON)
+    sim.skip_for_design(OTHER_CONTROLLER_SKIP_REASON)
 }

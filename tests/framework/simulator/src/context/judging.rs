@@ -26,6 +26,7 @@ pub(super) struct Judging {
     has_judged_own_rule: bool,
     broken: Option<JudgedRule>,
     has_only_missed_deadline: bool,
+    is_inapplicable: bool,
     pub(super) skip_reason: Option<String>,
     /// What the test has last said about the situation.
     pub(super) narration: Option<String>,
@@ -94,6 +95,13 @@ impl Sim {
         self.fail_at(FailureKind::Check, message, at)
     }
 
+    /// Like [`Sim::skip`], if the solution's design is the reason. `make next` then tries no
+    /// further seeds.
+    pub fn skip_for_design(&self, reason: impl Display) -> ! {
+        self.shared.notes.lock().judging.is_inapplicable = true;
+        self.skip(reason)
+    }
+
     /// Chooses one of `count` variants of a script. Consecutive seeds take them in turn, so the four
     /// runs of `make next` try all of them if there are at most four.
     pub fn variant(&self, count: usize) -> usize {
@@ -146,6 +154,7 @@ impl Sim {
             };
         }
         match &judging.skip_reason {
+            Some(reason) if judging.is_inapplicable => Judgement::Inapplicable(reason.clone()),
             Some(reason) => Judgement::NotArranged(reason.clone()),
             None if judging.has_judged_own_rule => Judgement::Kept,
             None => Judgement::NotArranged("the rule's situation did not come about".to_owned()),

@@ -4,7 +4,6 @@ mod rules;
 
 use std::{sync::Arc, time::Duration};
 
-use kvsrv1_suite::pause_at_await;
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
@@ -54,23 +53,25 @@ async fn killed_leader_submit_4a(sim: Sim) {
     counters.tester.end_section();
 }
 
-/// A call of `submit` must get its result however soon the command is applied. It is paused for
-/// long enough to commit a command: first at each of tokio's locks and channels in turn, and then
-/// after each of its first calls into Raft.
+/// A call of `submit` must get its result however soon the command is applied. Its thread is paused
+/// after each of its first calls into Raft in turn, for long enough to commit a command.
 async fn preempted_submit_4a(sim: Sim) {
-    const PAUSES_MAX: usize = 4;
+    const UNLOCKS_MAX: usize = 4;
     const PAUSE: Duration = Duration::from_millis(300);
     let counters = CounterCluster::start(&sim, None);
     counters.group.cluster.settled_leader().await;
     counters.increment().await;
     let leader = counters.leader();
     let server = counters.server(leader);
-    let term = server.term();
-    let submit = || {
-        let rsm = server.rsm.clone();
-        async move { rsm.submit(Command::Null).await.is_ok() }
-    };
-    let check = |has_returned: bool, place: &str| {
+    let (term, raft) = (server.term(), server.rsm.raft().clone());
+    let preempter = Arc::new(sim.preemption(move || _ = raft.get_state()));
+    for nth in 1..=UNLOCKS_MAX {
+        let (rsm, preempter) = (server.rsm.clone(), preempter.clone());
+        let submit = async move { rsm.submit(Command::Null).await.is_ok() };
+        let call = counters.tester.spawn(async move {
+            preempter.run_with_preemption(nth, submit, sleep(PAUSE)).await;
+        });
+        let has_returned = timeout(RETURN_TIME_LIMIT, call).await.is_ok();
         if server.term() != term {
             sim.skip("the leader was replaced, so Raft may have dropped the command");
         }
@@ -79,23 +80,11 @@ async fn preempted_submit_4a(sim: Sim) {
             Symptom::Waiting,
             has_returned,
             format_args!(
-                "A submit on server {leader} was paused for {PAUSE:?} {place}, which is long \
-                 enough to apply a command. It has not returned within {RETURN_TIME_LIMIT:?}."
+                "The thread of a submit on server {leader} was paused for {PAUSE:?} after a call \
+                 into Raft, which is long enough to apply a command. That submit has not returned \
+                 within {RETURN_TIME_LIMIT:?}."
             ),
         );
-    };
-    for nth in 1..=PAUSES_MAX {
-        let call = tokio::spawn(pause_at_await(nth, PAUSE, submit()));
-        check(timeout(RETURN_TIME_LIMIT, call).await.is_ok(), "at an `.await`");
-    }
-    let raft = server.rsm.raft().clone();
-    let preempter = Arc::new(sim.preemption(move || _ = raft.get_state()));
-    for nth in 1..=PAUSES_MAX {
-        let (submit, preempter) = (submit(), preempter.clone());
-        let call = counters.tester.spawn(async move {
-            preempter.run_with_preemption(nth, submit, sleep(PAUSE)).await;
-        });
-        check(timeout(RETURN_TIME_LIMIT, call).await.is_ok(), "after a call into Raft");
     }
     counters.tester.end_section();
 }

@@ -53,7 +53,7 @@ async fn preempted_put(sim: Sim) {
     let services = Arc::new(interface::start_server());
     tester.begin(sim.title());
     let lock = find_server_lock(&tester, &services).await;
-    let lock = lock.unwrap_or_else(|why| sim.skip(why));
+    let lock = lock.unwrap_or_else(|why| sim.skip_for_design(why));
     check_preempted_puts(&tester, &services, lock).await;
     tester.end_section();
 }
@@ -72,7 +72,7 @@ async fn check_preempted_puts(tester: &Tester, services: &Arc<Server>, lock: Ser
                 match lock.as_deref() {
                     None => request.handle().await,
                     Some(ServerLock::Async) => {
-                        let task = tokio::spawn(pause_at_await(nth, PAUSE, request.handle()));
+                        let task = tokio::spawn(pause_at_await(nth, request.handle()));
                         task.await.expect("the handler does not panic")
                     }
                     Some(ServerLock::Blocking(mutex)) => {
@@ -102,7 +102,7 @@ async fn check_preempted_puts(tester: &Tester, services: &Arc<Server>, lock: Ser
 /// Runs `handler`, and pauses it when it awaits one of tokio's locks for the `nth` time. Each such
 /// await costs one unit of the task's budget, and yields if none is left. So this function needs a
 /// task of its own.
-pub async fn pause_at_await<T>(nth: usize, pause: Duration, handler: impl Future<Output = T>) -> T {
+async fn pause_at_await<T>(nth: usize, handler: impl Future<Output = T>) -> T {
     yield_now().await;
     let budget = use_up_budget().await;
     yield_now().await;
@@ -113,7 +113,7 @@ pub async fn pause_at_await<T>(nth: usize, pause: Duration, handler: impl Future
     if let Some(output) = handler.as_mut().now_or_never() {
         return output;
     }
-    sleep(pause).await;
+    sleep(PAUSE).await;
     handler.await
 }
 

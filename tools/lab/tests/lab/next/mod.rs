@@ -73,6 +73,15 @@ fn a_rule_whose_situation_is_rare_is_neither_a_tick_nor_a_task() {
 }
 
 #[test]
+fn a_test_that_cannot_check_the_design_gets_no_further_seeds() {
+    let (workspace, (_, rule, test)) = (Workspace::new(false), rule_of_milestone(0));
+    let design = source(&format!("{test}:*"), "skip_for_design");
+    workspace.edit(RAFT, &(design + &source(&format!("{test}:5"), "fail")));
+    let screen = unwrapped(&workspace.expect(0, "next 2A --seed=1"));
+    assert_contains_all(&screen, &["Not checked", rule.statement, "was skipped: no tie"]);
+}
+
+#[test]
 fn a_skipped_official_test_is_not_called_a_pass() {
     let workspace = Workspace::new(true);
     workspace.edit(RAFT, &source("TestFirst2A:*", "skip"));

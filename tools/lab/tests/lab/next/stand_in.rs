@@ -204,6 +204,10 @@ fn tail_of_suite() -> String {
         ("todo", json!({"failure": failure(FailureKind::Panic, "not yet implemented", RAFT)})),
         ("hang", json!({"failure": failure(FailureKind::Hang, "no progress", "")})),
         ("skip", json!({"sections": skipped, "judgement": no_tie})),
+        (
+            "skip_for_design",
+            json!({"sections": skipped, "judgement": Judgement::Inapplicable("no tie".into())}),
+        ),
         ("judge_nothing", json!({"judgement": no_tie})),
         (
             "unchecked",
