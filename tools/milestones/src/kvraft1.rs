@@ -91,6 +91,13 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
                 statement: "After `kill`, waiting calls return `NotLeader`.",
                 tests: &["TestKilledLeaderSubmit4A"],
             },
+            Rule {
+                id: "rsm-slow-commit",
+                purpose: Purpose::Safety,
+                statement: "However long a commit takes, its command is applied at most once, and \
+                            later calls succeed.",
+                tests: &["TestSlowCommit4A"],
+            },
         ],
     },
     Milestone {

@@ -92,6 +92,11 @@ impl SlowPeers {
         }
     }
 
+    /// Runs `script` once, and lets the slowness begin with its first message.
+    pub async fn run_at_first_message(&self, slow: Slow, script: &Script<'_>) {
+        self.run_round(slow, Some(0), script).await;
+    }
+
     async fn count_positions(&self, slow: Slow, script: &Script<'_>) -> usize {
         let count = self.run_round(slow, None, script).await;
         if count == 0 {

@@ -348,51 +348,42 @@ fn value_to_write(key: &str, version: u64) -> String {
     format!("{label:.<230}{label:.>20}", label = format!("{key} at {version}"))
 }
 
-/// A server that has caught up from the leader's snapshot becomes the leader, and answers Gets.
-/// Then all servers restart.
+/// A server that has caught up from the leader's snapshot becomes the leader, and answers Gets. It
+/// answers again after all servers have restarted, now from a snapshot that it has taken itself.
 async fn restored_keys_4c(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3).with_snapshots());
     let KvCluster { tester, group } = &service;
     let (mut client, keys) = (service.create_client(), numbered_keys(8));
+    // With every second seed, the last entries before each snapshot leave the state unchanged.
+    let fill_log_with_gets = async || {
+        let (mut client, key) = (service.create_client(), "k".repeat(400));
+        for _ in 0..4 * sim.variant(2) {
+            tester.expect_return("a Get", client.get(&key)).await.ok();
+        }
+    };
     let mut behind = 0;
     for version in 0..2 {
         if version == 1 {
-            behind = (wait_for_leader(&sim, group).await + 1) % 3;
-            group.cluster.disconnect(behind);
+            behind = group.cluster.cut_off_follower().await;
         }
         for key in &keys {
             // The Gets below check the result, which may be `ErrMaybe`.
-            tester
-                .expect_return("a Put", client.put(key, &value_to_write(key, version), version))
-                .await
-                .ok();
+            let value = value_to_write(key, version);
+            tester.expect_return("a Put", client.put(key, &value, version)).await.ok();
         }
+        fill_log_with_gets().await;
     }
-    client
-        .check_get_after(
-            "A key was written twice.",
-            &keys[0],
-            &Ok((value_to_write(&keys[0], 1), 2)),
-        )
-        .await;
-    // The third server misses an entry, so only `behind` can succeed the leader.
-    let leader = wait_for_leader(&sim, group).await;
-    let third = (0..3).find(|i| ![leader, behind].contains(i)).expect("there are three servers");
-    group.cluster.disconnect(third);
-    group.cluster.connect(behind);
-    tester.expect_return("a Put", client.put("last", "entry", 0)).await.ok();
-    group.shutdown_server(leader);
-    group.cluster.connect(third);
+    let written = Ok((value_to_write(&keys[0], 1), 2));
+    client.check_get_after("A key was written twice.", &keys[0], &written).await;
+    let mut event = format!("Server {behind} caught up after a partition, and was elected");
     for has_restarted in [false, true] {
         if has_restarted {
+            fill_log_with_gets().await;
             group.shutdown();
             group.start_all().await;
+            event += ". All servers restarted, and it was elected again";
         }
-        let event = if has_restarted {
-            "All servers restarted".to_owned()
-        } else {
-            format!("Server {behind} caught up after a partition, and the leader crashed")
-        };
+        group.cluster.catch_up_and_promote(behind).await;
         for key in &keys {
             let story = format!("Each key was written twice, with snapshots. {event}.");
             let found = tester.expect_return(&format!("{story} A Get"), client.get(key)).await;

@@ -194,8 +194,8 @@ fn warnings_cost_points_only_under_a_strict_policy() {
     }
 }
 
-/// Besides all of Raft, the policy has a test that only a guided Lab 1 contains, and two that find
-/// no key to check on a blank controller.
+/// A skipped test can earn points, so the policy includes tests that blank code skips. One needs
+/// the guided Lab 1. Two others find no key to check, because a blank controller assigns no shard.
 #[test]
 fn a_blank_handout_earns_no_points_from_extra_tests() {
     let policy = "

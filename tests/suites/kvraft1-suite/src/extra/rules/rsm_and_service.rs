@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvsrv1::KvClerk;
 use kvsrv1_suite::{CALL_TIME_LIMIT, Client, UncertainPut};
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -20,6 +20,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Extra "TestOutputs4A" outputs_4a "Test: each submit returns its own output (4A)";
     "rsm1" Extra "TestIsolatedLeader4A" isolated_leader_4a "Test: a leader without a majority keeps its callers waiting (4A)";
     "rsm1" Extra "TestFormerLeader4A" former_leader_4a "Test: a former leader releases its callers (4A)";
+    "rsm1" Extra "TestSlowCommit4A" slow_commit_4a "Test: a commit takes ten seconds (4A)";
     "rsm1" Extra "TestTrimmedLogs4C" trimmed_logs_4c "Test: every server takes snapshots (4C)";
     "rsm1" Extra "TestNoSnapshots4C" no_snapshots_4c "Test: no snapshots without maxraftstate (4C)";
     "rsm1" Extra "TestInstalledSnapshot4C" installed_snapshot_4c "Test: a server restores the leader's snapshot (4C)";
@@ -166,6 +167,36 @@ async fn former_leader_4a(sim: Sim) {
         timeout(ELECTION_TIMEOUT, calls).await.is_ok(),
         format!("{story} A second after it has learned of their term, a submit still waits."),
     );
+    counters.tester.end_section();
+}
+
+/// The followers' replies are held for ten seconds during one `submit`. That call may fail, but its
+/// command must be applied at most once, and the next command must be applied too.
+async fn slow_commit_4a(sim: Sim) {
+    let (counters, _) = &start_with_leader(&sim).await;
+    let script = async |round: SlowRound| {
+        let before = round.complete(RETRIED_SUBMIT, counters.increment()).await;
+        round.watch(|_, _| true);
+        let submit = counters.server(counters.leader()).submit_until_crash(INCREMENT_COMMAND);
+        let submit = counters.tester.spawn(submit);
+        sleep(ELECTION_TIMEOUT / 5).await;
+        round.settle().await;
+        let output = round.complete("A submit", submit).await.flatten();
+        let Some(leader) = counters.group.cluster.settled_leader().await else {
+            counters.tester.sim().skip("the servers had no leader after the delay");
+        };
+        let submit = counters.server(leader).submit_until_crash(INCREMENT_COMMAND);
+        let next = round.complete("The next submit", submit).await.flatten();
+        let [first, second] = [1, 2].map(|count| Some(before + count));
+        round.check(
+            [(first, second), (None, second), (None, first)].contains(&(output, next)),
+            format!(
+                "The counter was {before}. Two increments then returned {output:?} and {next:?}."
+            ),
+        );
+    };
+    let slow = SlowPeers::new(&sim, counters.tester.net());
+    slow.run_at_first_message(Slow::Commits, &|round| Box::pin(script(round))).await;
     counters.tester.end_section();
 }
 
