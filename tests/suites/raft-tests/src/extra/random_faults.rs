@@ -5,7 +5,7 @@
 //! `raft/tests/core_simulation` checks the same properties a thousand times faster, but only for
 //! the reference solution. These tests check any solution, over the network.
 
-use std::time::Duration;
+use std::{panic::Location, time::Duration};
 
 use labrpc::Faults;
 use simulator::{Case, Sim, cases};
@@ -13,6 +13,7 @@ use tokio::{task::JoinSet, time::Instant};
 
 use crate::{
     applier::{ServiceTiming, ServiceTimingByServer},
+    checks::try_one,
     config::Config,
     logs::Value,
 };
@@ -24,6 +25,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRoughSnapshots2D" random_faults_with_snapshots_2d "Test (2D): snapshots under random faults";
     "2D" Extra "TestRoughFigure82D" random_faults_with_leader_crashes_2d "Test (2D): leaders crash while snapshots cover entire logs";
     "2D" Extra "TestRoughLag2D" random_faults_with_lagging_servers_2d "Test (2D): followers that lag behind snapshots";
+    "2C" Alias "TestLateRequests2C" faulty_network_2b "Test (2C): late and duplicated messages";
 };
 
 /// The kinds and rates of faults. Probabilities are in percent.
@@ -188,12 +190,21 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
     drop(clients.await);
     cfg.heal();
     // Delayed messages may still arrive, and must do no harm.
-    cfg.one(cfg.random_command(), mix.servers, true).await;
+    agree_in_time(&cfg).await;
     cfg.sleep_ms(mix.network.late_up_to.as_millis() as u64).await;
-    let last = cfg.one(cfg.random_command(), mix.servers, true).await;
+    let last = agree_in_time(&cfg).await;
     check_all_servers_agree(&cfg, last);
     cfg.end("");
     watch.await.expect("the watching task runs until the test ends");
+}
+
+/// Lets all servers agree on a command, and returns its index. A lack of agreement is only a missed
+/// deadline, because a correct Raft may need longer to repair its logs.
+async fn agree_in_time(cfg: &Config) -> u64 {
+    let (command, servers, at) = (cfg.random_command(), cfg.server_count(), Location::caller());
+    let _step = cfg.sim().begin_step_at(format!("one({command}, {servers} servers)"), at);
+    let outcome = try_one(cfg, command, servers, true, at).await;
+    outcome.unwrap_or_else(|message| cfg.sim().miss_deadline_at(message, at))
 }
 
 /// Submits a command to every server that believes it is the leader, at random intervals. Aborting
