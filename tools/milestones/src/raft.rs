@@ -99,13 +99,19 @@ pub(crate) const ELECTION: &[Milestone] = &[
                 statement: "A server keeps its vote until its term changes.",
                 tests: &["TestFollowerKeepsVote"],
             },
+            Rule {
+                id: "timeout-outlasts-lost-heartbeat",
+                purpose: Purpose::Advice,
+                statement: "An election timeout is long enough for one heartbeat to be lost.",
+                tests: &["TestLostHeartbeat"],
+            },
         ],
     },
     Milestone {
         title: "A successor replaces a lost leader",
         task: "When the leader is cut off, the others must elect a new one without waiting for \
                calls to it. The old leader must step down when it sees the newer term, even if it \
-               sees it only in a reply.",
+               sees it only in a reply, and so must a candidate.",
         section: "replace-a-lost-leader",
         rules: &[
             Rule {
@@ -127,13 +133,19 @@ pub(crate) const ELECTION: &[Milestone] = &[
                 statement: "A leader steps down when a reply has a newer term.",
                 tests: &["TestNewerTermInAppendReply"],
             },
+            Rule {
+                id: "newer-term-in-vote-reply",
+                purpose: Purpose::Progress,
+                statement: "A candidate adopts a newer term from a reply.",
+                tests: &["TestNewerTermInVoteReply"],
+            },
         ],
     },
     Milestone {
         title: "Old messages do no harm",
-        task: "Count a vote only in the term in which it was requested. Granting a vote must reset \
-               the election timer. Refusing a second vote in one term, or a heartbeat from an \
-               older term, must not.",
+        task: "Reject requests from older terms, and count a vote only in the term in which it was \
+               requested. Granting a vote must reset the election timer. Refusing a second vote in \
+               one term, or a heartbeat from an older term, must not.",
         section: "ignore-old-messages",
         rules: &[
             Rule {
@@ -159,6 +171,18 @@ pub(crate) const ELECTION: &[Milestone] = &[
                 purpose: Purpose::Progress,
                 statement: "A heartbeat from an older term does not reset the election timer.",
                 tests: &["TestOldLeaderIgnored"],
+            },
+            Rule {
+                id: "older-term-rejected",
+                purpose: Purpose::Safety,
+                statement: "A request from an older term is rejected, and changes nothing.",
+                tests: &["TestOldHeartbeat", "TestOldVoteRequest"],
+            },
+            Rule {
+                id: "elects-after-slow-calls",
+                purpose: Purpose::Progress,
+                statement: "Elections go on after slow calls.",
+                tests: &["TestSlowElection"],
             },
         ],
     },
@@ -202,10 +226,10 @@ pub(crate) const LOG: &[Milestone] = &[
     },
     Milestone {
         title: "The leader commits a command",
-        task: "Send new entries in AppendEntries, let the followers store them at their indices, \
-               and record what each reply acknowledges. Once a majority has an entry of the \
-               leader's term, the leader commits it. It sends committed entries on its apply \
-               channel in order, even if the service is slow.",
+        task: "Send new entries in AppendEntries, let the followers store them at their indices \
+               unless the request's term is over, and record what each reply acknowledges. Once a \
+               majority has an entry of the leader's term, the leader commits it. It sends \
+               committed entries on its apply channel in order, even if the service is slow.",
         section: "commit-on-the-leader",
         rules: &[
             Rule {
@@ -248,6 +272,12 @@ pub(crate) const LOG: &[Milestone] = &[
                             service is busy for a while.",
                 tests: &["TestBusyService"],
             },
+            Rule {
+                id: "old-leaders-entries-rejected",
+                purpose: Purpose::Safety,
+                statement: "A follower rejects entries sent in an older term.",
+                tests: &["TestOldLeadersEntry"],
+            },
         ],
     },
     Milestone {
@@ -268,6 +298,13 @@ pub(crate) const LOG: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A follower delivers only entries that the leader has committed.",
                 tests: &["TestFollowersWait"],
+            },
+            Rule {
+                id: "busy-leader-sends-heartbeats",
+                purpose: Purpose::Progress,
+                statement: "A follower that is slow to reply gets heartbeats even while commands \
+                            keep arriving.",
+                tests: &["TestBusyLeader"],
             },
         ],
     },
@@ -312,6 +349,12 @@ pub(crate) const LOG: &[Milestone] = &[
                             is rejected.",
                 tests: &["TestRefusedEntries"],
             },
+            Rule {
+                id: "newer-term-keeps-timer",
+                purpose: Purpose::Advice,
+                statement: "A newer term alone does not reset a follower's election timer.",
+                tests: &["TestElectableWins"],
+            },
         ],
     },
     Milestone {
@@ -346,12 +389,19 @@ pub(crate) const LOG: &[Milestone] = &[
                 statement: "A leader counts no acknowledgement from an earlier term.",
                 tests: &["TestOldAcks"],
             },
+            Rule {
+                id: "replicates-after-slow-call",
+                purpose: Purpose::Progress,
+                statement: "Replication goes on after a slow call.",
+                tests: &["TestSlowEntry"],
+            },
         ],
     },
     Milestone {
         title: "Replication is quick and economical",
         task: "Pass the official tests, which also count RPCs and bytes, and allow ten seconds to \
-               repair fifty conflicting entries.",
+               repair fifty conflicting entries. Several threads may call `start` and `get_state` \
+               at once.",
         section: "the-official-tests",
         rules: &[
             Rule {
@@ -365,6 +415,12 @@ pub(crate) const LOG: &[Milestone] = &[
                 purpose: Purpose::CourseTests,
                 statement: "Fifty conflicting entries are repaired within ten seconds.",
                 tests: &["TestBackup"],
+            },
+            Rule {
+                id: "calls-are-atomic",
+                purpose: Purpose::Safety,
+                statement: "`start` and `get_state` are each one atomic step.",
+                tests: &["TestPreemptedStart", "TestPreemptedGetState"],
             },
         ],
     },
@@ -448,6 +504,12 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A vote is saved even if its term was saved before.",
                 tests: &["TestVoteAloneSaved"],
+            },
+            Rule {
+                id: "state-only-in-persister",
+                purpose: Purpose::Safety,
+                statement: "A server restores its state only from its own persister.",
+                tests: &["TestTwoGroups"],
             },
         ],
     },
@@ -550,9 +612,9 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
     Milestone {
         title: "A lagging follower gets a snapshot",
         task: "If a follower needs an entry that the leader has discarded, the leader sends \
-               InstallSnapshot instead, until it gets a reply. The follower treats it as a \
-               heartbeat, saves the snapshot, and delivers it. Both then continue with the entries \
-               that follow it.",
+               InstallSnapshot instead, until it gets a reply. Unless its term is over, the \
+               follower treats it as a heartbeat, saves the snapshot, and delivers it. Both then \
+               continue with the entries that follow it.",
         section: "send-a-snapshot",
         rules: &[
             Rule {
@@ -589,9 +651,15 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             Rule {
                 id: "snapshot-is-heartbeat",
                 purpose: Purpose::Progress,
-                statement: "A follower starts no election while the leader keeps sending it a \
-                            snapshot.",
+                statement: "A follower adopts the leader's term, and starts no election, while \
+                            snapshots keep arriving.",
                 tests: &["TestSnapshotResetsTimer"],
+            },
+            Rule {
+                id: "old-leaders-snapshot-rejected",
+                purpose: Purpose::Safety,
+                statement: "A follower rejects a snapshot sent in an older term.",
+                tests: &["TestOldLeadersSnapshot"],
             },
         ],
     },
@@ -599,7 +667,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         title: "Late snapshots do no harm",
         task: "A snapshot must not roll the service back, or remove matching entries that follow \
                it, but it replaces a log that conflicts with it. A late reply acknowledges only \
-               the snapshot that was sent.",
+               the snapshot that was sent, and only in the same term.",
         section: "ignore-late-snapshots",
         rules: &[
             Rule {
@@ -628,6 +696,18 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
                 purpose: Purpose::Progress,
                 statement: "A reply acknowledges only the snapshot that was sent.",
                 tests: &["TestNewerSnapshotMeanwhile"],
+            },
+            Rule {
+                id: "old-snapshot-reply-ignored",
+                purpose: Purpose::Progress,
+                statement: "A reply to an earlier term's snapshot acknowledges nothing.",
+                tests: &["TestRefusedSnapshot"],
+            },
+            Rule {
+                id: "replicates-after-slow-snapshot",
+                purpose: Purpose::Progress,
+                statement: "Replication goes on after a slow snapshot.",
+                tests: &["TestSlowSnapshot"],
             },
         ],
     },

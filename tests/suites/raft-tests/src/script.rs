@@ -20,6 +20,8 @@ pub(crate) const ELECTION_MS: u64 = 5000;
 pub(crate) const HEARTBEAT_MS: u64 = 250;
 /// A time in which even a slow election timer expires.
 pub(crate) const TIMEOUT_MS: u64 = 2500;
+/// A time in which any usual timeout around a call expires.
+pub(crate) const HANG_MS: u64 = 10_000;
 /// A time in which a request and its reply arrive.
 pub(crate) const ROUND_TRIP_MS: u64 = 20;
 /// The interval at which a script looks at the servers.

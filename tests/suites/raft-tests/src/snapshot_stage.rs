@@ -1,5 +1,5 @@
-//! Helpers for the scripted snapshot tests: choosing the leader, recognising a snapshot by its
-//! size, and checking that committed entries survive.
+//! Helpers for the scripted tests: recognising a snapshot by its size, and waiting for behaviour
+//! that is usual but not required.
 
 use std::time::Duration;
 
@@ -17,12 +17,6 @@ pub(super) const MEDIUM_PAYLOAD_BYTES: usize = 600;
 /// A size in bytes that exceeds the payload of a request with a few dozen small commands.
 pub(super) const LARGE_PAYLOAD_BYTES: usize = 4000;
 
-/// A server that wins none of this many elections is assumed never to win.
-const ELECTIONS_MAX: usize = 40;
-/// No election is forced later in a run than this. With long election timeouts, repeated elections
-/// would otherwise use up the test's 120 seconds, and a correct Raft would fail.
-const LAST_FORCED_ELECTION: Duration = Duration::from_secs(80);
-
 /// Returns a large command. It becomes part of every later snapshot, so that the test can recognise
 /// snapshots by their size.
 pub(super) fn large_command(bytes: usize) -> Value {
@@ -33,30 +27,6 @@ pub(super) fn large_command(bytes: usize) -> Value {
 pub(super) type CommittedCommand = (Index, Value);
 
 impl Config {
-    /// Forces elections until `wanted` leads with all servers connected, and returns its term.
-    /// Skips the test if it never wins, because some servers may always be slower than others.
-    pub(super) async fn force_elections_until_leader(&self, wanted: usize) -> Term {
-        let all: Vec<usize> = (0..self.server_count()).collect();
-        for _ in 0..ELECTIONS_MAX {
-            let (leader, term) = self.wait_for_leader_among(&all).await;
-            if leader == wanted {
-                return term;
-            }
-            if self.sim().now() > LAST_FORCED_ELECTION {
-                self.sim().skip(format!(
-                    "this run did not reach the situation that the test needs, because server \
-                     {wanted} did not win an election in time; try another seed"
-                ));
-            }
-            self.disconnect(leader);
-            let others: Vec<usize> = all.iter().copied().filter(|&i| i != leader).collect();
-            self.wait_for_leader_among(&others).await;
-            self.connect(leader);
-            self.one(self.random_command(), self.server_count(), true).await;
-        }
-        self.sim().skip(format!("server {wanted} won none of {ELECTIONS_MAX} elections, but the test needs it as the leader"))
-    }
-
     /// Submits `count` commands to the leader at once. Returns `None` if it is no longer the
     /// leader.
     pub(super) fn submit_command_batch(
@@ -103,32 +73,5 @@ impl Config {
             self.sleep_ms(1).await;
         }
         true
-    }
-
-    /// Skips the test if none of its attempts (`scenes` counts the successful ones) reached the
-    /// situation under test, because a run that tested nothing must not count as a pass.
-    pub(super) fn skip_if_no_attempt_succeeded(&self, scenes: usize) {
-        if scenes == 0 {
-            self.sim()
-                .skip("this run did not reach the situation that the test needs; try another seed");
-        }
-    }
-
-    /// Checks that at least `servers` servers have delivered each committed command. `committer`
-    /// names the servers that committed them, for the failure message.
-    #[track_caller]
-    pub(super) fn check_committed_commands_survive(
-        &self,
-        committed: &[CommittedCommand],
-        servers: usize,
-        committer: &str,
-    ) {
-        for (index, value) in committed {
-            let (count, found) = self.n_committed(*index);
-            let message = format!(
-                "{committer} had committed {value} at index {index}; {count} servers have delivered {found:?} there, but {servers} must deliver the command"
-            );
-            self.sim().check(count >= servers && found.as_ref() == Some(value), message);
-        }
     }
 }

@@ -81,7 +81,7 @@ Try level 1 first, because it is often enough to know what the test does. No lev
   lab hint TestBackup2B --level 2      which rule is usually broken when it fails
   lab hint TestBackup2B --level all    all three levels, including what to read
   lab hint 2B                          level 1 of every test of the part
-  lab hint TestLateVotes2C             the goal of an extra test (see lab list --extra)
+  lab hint TestVoteOfOldTerm2A         the goal of an extra test (see lab list --extra)
 
 Exit codes: 0 success, 2 wrong usage, 4 no official test matched.";
 

@@ -200,7 +200,7 @@ fn first_line_of_failure_report(output: &str) -> &str {
 fn valid_design_choices_cause_no_warning() {
     let raft = Solution::patched(&["vote-for-known-leader", "equal-snapshot", "rand-0-8"]);
     raft.assert_make_passes("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=30 ARGS=--strict");
-    raft.assert_make_passes("test-2A TEST=TestLateVotes2A SEED=1 RUNS=10");
+    raft.assert_make_passes("test-2A TEST=TestSlowElection2A SEED=1 RUNS=10");
     raft.assert_make_passes(
         "test-2D TEST=TestSnapshotInstallUnreliable2D SEED=1 RUNS=10 ARGS=--strict",
     );
@@ -236,7 +236,7 @@ fn a_passing_run_reports_an_unrecognised_rpc_field() {
 #[test]
 fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
     let raft = Solution::with_mistakes("hidden-empty-entry");
-    let output = raft.assert_make_passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
+    let output = raft.assert_make_passes("test-2B TEST=TestOldEntryWaits2B SEED=1");
     assert_contains_all(&output, &["Skipped", "a leader must not append entries of its own"]);
     raft.assert_make_passes("test-2B SEED=1 RUNS=5 ARGS=--strict");
 }
@@ -244,7 +244,7 @@ fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
 #[test]
 fn reports_begin_with_the_proven_violation() {
     let raft = Solution::with_mistakes(
-        "state-under-two-locks,reply-with-earlier-term,snapshot-of-old-leader",
+        "calls-are-atomic/get-state,reply-with-earlier-term,old-leaders-snapshot-rejected",
     );
     let output = raft.assert_make_fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
     assert_contains_all(

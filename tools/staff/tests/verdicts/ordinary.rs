@@ -110,7 +110,7 @@ fn reports_name_everyday_mistakes() {
     );
     // A short first election timeout breaks no rule.
     raft.assert_make_passes(
-        "test-2A TEST=TestVoterHearsLeader2A SEED=1 RUNS=20 MISTAKE=early-election",
+        "test-2A TEST=TestCandidateFollows2A SEED=1 RUNS=20 MISTAKE=early-election",
     );
     for (mistake, expected) in [
         ("own-subscriber", "the tests install their own subscriber"),

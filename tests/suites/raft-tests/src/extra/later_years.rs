@@ -1,17 +1,14 @@
-//! Tests that the course has added since 2022. They count as extra tests here.
+//! Tests that the course has added since 2022. They are official in 2026. In 2022 they run
+//! only by name, because the tests of the rules cover them.
 
 use simulator::{Case, Sim, cases};
 
 use crate::config::{Config, ELECTION_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
-    "2B" Extra "TestFollowerFailure2B" follower_failure_2b "Test (2B): test progressive failure of followers";
-    "2B" Extra "TestLeaderFailure2B" leader_failure_2b "Test (2B): test failure of leaders";
-    "2D" Extra "TestSnapshotInit2D" snapshot_init_2d "Test (2D): snapshot initialization after crash";
+    "2B" Alias "TestFollowerFailure2B" follower_failure_2b "Test (2B): test progressive failure of followers";
+    "2B" Alias "TestLeaderFailure2B" leader_failure_2b "Test (2B): test failure of leaders";
 };
-
-/// The number of entries between two snapshots of the tests' service.
-const SNAPSHOT_INTERVAL: u64 = 10;
 
 /// Goal: a leader commits with one follower, and commits nothing without any.
 /// Method: the followers are disconnected one after the other.
@@ -68,24 +65,4 @@ async fn check_index_is_not_committed(cfg: &Config, index: u64) {
              {index}"
         ),
     );
-}
-
-/// Goal: a server that restarts from a snapshot knows where its log begins, even after a second
-/// restart.
-/// Method: all servers crash after a snapshot, and crash again one entry later.
-async fn snapshot_init_2d(sim: Sim) {
-    let servers = 3;
-    let cfg = Config::make(&sim, servers, true, true).begin_with_test_title();
-    for _ in 0..=SNAPSHOT_INTERVAL + 1 {
-        cfg.one(cfg.random_command(), servers, true).await;
-    }
-    for _ in 0..2 {
-        (0..servers).for_each(|i| cfg.crash(i));
-        for i in 0..servers {
-            cfg.start_server(i);
-            cfg.connect(i);
-        }
-        cfg.one(cfg.random_command(), servers, true).await;
-    }
-    cfg.end("");
 }

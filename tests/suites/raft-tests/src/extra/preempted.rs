@@ -53,9 +53,8 @@ async fn check_start_preempted_by_second_start(
     for ((index, term, accepted), command) in [output, second].into_iter().zip(commands) {
         if accepted
             && let CommitWaitOutcome::Committed(found) = cfg.wait(index, 3, Some(term)).await
-            && found != command
         {
-            cfg.sim().fail(format!(
+            cfg.sim().check_rule(found == command, format!(
                 "Start() on server {leader} returned index {index} for {command}, but {found} was committed there\n\
                  the thread that called Start() was preempted after an unlock, and another \
                  Start() ran in the meantime; choose the index and append the entry without \
@@ -84,10 +83,8 @@ async fn check_start_preempted_by_election(
     let PreemptedCallOutcome { output, meanwhile } = preemption
         .run_with_preemption(nth, start(cfg, leader, cfg.random_command()), meanwhile)
         .await;
-    if let ((index, _, true), Some((last, (term, false)))) = (output, meanwhile)
-        && index > last
-    {
-        cfg.sim().fail(format!(
+    if let ((index, _, true), Some((last, (term, false)))) = (output, meanwhile) {
+        cfg.sim().check_rule(index <= last, format!(
             "Start() on server {leader} accepted a command for index {index} after the server had \
              stepped down and become a follower in term {term}\n\
              the thread that called Start() was preempted after an unlock, and an election took \
@@ -137,7 +134,7 @@ fn check_no_false_leadership_claim(
          the thread that called GetState() was preempted after an unlock, and an election took \
          place in the meantime; read the term and the role without releasing the lock in between"
     );
-    cfg.sim().check(state != (term, true), message);
+    cfg.sim().check_rule(state != (term, true), message);
 }
 
 /// Returns the tool that pauses a thread when it unlocks the mutex of `server`.

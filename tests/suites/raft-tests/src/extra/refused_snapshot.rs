@@ -3,7 +3,7 @@
 
 use simulator::{Case, Sim, cases};
 
-use crate::{applier::ServiceTiming, config::Config};
+use crate::{applier::ServiceTiming, config::Config, script::CATCH_UP_MS};
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): the refusal of a snapshot arrives in a later term";
@@ -18,24 +18,22 @@ pub(super) const CASES: &[Case] = cases! {
 /// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
     let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
-        interval: 5,
+        interval: u64::MAX,
         ..ServiceTiming::OFFICIAL
     })
     .begin_with_test_title()
     .without_long_delays();
-    let mut played = 0;
     for _ in 0..4 {
         cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
-        played += usize::from(
-            attempt_refused_snapshot_test(&cfg, leader, follower, other).await.is_some(),
-        );
+        if attempt_refused_snapshot_test(&cfg, leader, follower, other).await.is_some() {
+            return cfg.end("");
+        }
         cfg.net().release(cfg.endpoint_name(leader, follower));
         cfg.heal();
     }
-    cfg.skip_if_no_attempt_succeeded(played);
-    cfg.end("");
+    sim.skip("no leader was elected again after a follower had refused its snapshot");
 }
 
 /// Makes one attempt at the steps of `refused_snapshot_2d`. Returns `None` if the situation that
@@ -52,6 +50,8 @@ async fn attempt_refused_snapshot_test(
     for _ in 0..12 {
         last = cfg.one(cfg.random_command(), 2, true).await;
     }
+    // This is the only snapshot, because sending a newer one would hide the bug.
+    [leader, other].into_iter().for_each(|i| cfg.take_snapshot(i, last));
     if !cfg.wait_for_election_after_term(follower, term(leader)).await {
         return None;
     }
@@ -86,9 +86,10 @@ async fn attempt_refused_snapshot_test(
     cfg.restart(follower);
     // A new leader may learn what is committed only by committing an entry of its own (§5.4.2).
     cfg.one(cfg.random_command(), 2, true).await;
-    let everything = format!(
-        "server {follower}, which refused a snapshot and then restarted, delivers entry {last}"
-    );
-    cfg.poll_until_some(&everything, || (cfg.n_committed(last).0 == 3).then_some(())).await;
+    cfg.tell(format!(
+        "Server {follower} was in a newer term when leader {leader} sent it a snapshot. Its reply \
+         was delayed until server {leader} had been elected again."
+    ));
+    cfg.judge_delivery(&[follower], last, CATCH_UP_MS).await;
     Some(())
 }

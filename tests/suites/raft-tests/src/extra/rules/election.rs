@@ -5,7 +5,7 @@ use simulator::{Case, Sim, cases};
 
 use crate::{
     config::Config,
-    script::{ELECTION_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS},
+    script::{ELECTION_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS},
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -23,13 +23,22 @@ pub(crate) const CASES: &[Case] = cases! {
     "2A" Extra "TestNewerTermInRequest2A" newer_term_in_request_2a "Test (2A): a leader learns of a newer term from a request";
     "2A" Extra "TestVoteOfOldTerm2A" vote_of_old_term_2a "Test (2A): a vote arrives one term late";
     "2A" Extra "TestOldLeaderIgnored2A" old_leader_is_ignored_2a "Test (2A): only a deposed leader is heard";
+    "2A" Extra "TestNewerTermInVoteReply2A" newer_term_in_vote_reply_2a "Test (2A): a candidate learns of a much newer term";
+    "2A" Alias "TestLateVotes2A" vote_of_old_term_2a "Test (2A): a vote arrives one term late";
+    "2C" Alias "TestLateVotes2C" vote_of_old_term_2a "Test (2C): a vote arrives one term late";
+    "2C" Alias "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2a "Test (2C): a candidate learns of a much newer term";
+    "2A" Alias "TestVoterHearsLeader2A" candidate_follows_leader_2a "Test (2A): a candidate hears from the leader";
+    "2A" Extra "TestLostHeartbeat2A" timeout_outlasts_lost_heartbeat_2a "Test (2A): a follower misses one heartbeat";
 };
 
 /// A server that is restarted at this interval starts no election, unless it does so at once.
 pub(super) const RESTART_INTERVAL_MS: u64 = 80;
 
+/// The reason for a skip if a test needs the term of a server that is cut off to rise.
+pub(super) const NO_TERM_BEGUN: &str = "a candidate that gets no replies begins no term";
+
 /// Starts servers that cannot reach each other.
-fn isolated(sim: &Sim, servers: usize) -> Config {
+pub(super) fn isolated(sim: &Sim, servers: usize) -> Config {
     let cfg = Config::for_script(sim, servers);
     (0..servers).for_each(|i| cfg.disconnect(i));
     cfg
@@ -109,14 +118,22 @@ async fn timeouts_are_random_2a(sim: Sim) {
 }
 
 /// Goal: a candidate needs the votes of a majority of all servers (§5.2).
-/// Method: only two of four or five servers can reach each other, and no server may lead.
-/// Error: the candidate counts failed calls, or needs only `n / 2` votes.
+/// Method: only two of four or five servers can reach each other, and no server may lead. Their
+/// calls to the others either fail or hang.
+/// Error: the candidate counts calls that fail or time out, or needs only `n / 2` votes.
 async fn minority_elects_nobody_2a(sim: Sim) {
     let servers = 4 + sim.variant(2);
     let cfg = Config::for_script(&sim, servers);
     (2..servers).for_each(|i| cfg.disconnect(i));
+    let calls_hang = sim.variant(4) >= 2;
+    if calls_hang {
+        for i in [0, 1] {
+            (2..servers).for_each(|j| cfg.net().hold_requests(cfg.endpoint_name(i, j)));
+        }
+    }
     wait_for_first_request(&cfg).await;
-    cfg.tell(format!("Of {servers} servers, only servers 0 and 1 could reach each other."));
+    let ending = if calls_hang { ", and their other calls hung" } else { "" };
+    cfg.tell(format!("Of {servers} servers, only servers 0 and 1 could reach each other{ending}."));
     let _judging = sim.judge_rule().with_safety_violations();
     let leader = || (0..servers).find(|&i| cfg.state(i).1);
     cfg.within(TIMEOUT_MS, &|| leader().is_some()).await;
@@ -258,6 +275,21 @@ async fn heartbeats_do_not_wait_2a(sim: Sim) {
     cfg.end("");
 }
 
+/// Goal: the election timeout is much longer than the heartbeat interval (§5.6).
+/// Method: a follower is cut off just after a heartbeat, and must keep its term for nearly 200 ms.
+/// Error: the timeouts are the paper's, which assume more than ten heartbeats per second.
+async fn timeout_outlasts_lost_heartbeat_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let [_, follower, _] = cfg.roles().await;
+    cfg.wait_for_request_to(follower).await;
+    cfg.disconnect(follower);
+    let (term, _) = cfg.state(follower);
+    cfg.tell(format!("Server {follower} got a heartbeat, and missed the next one."));
+    cfg.sleep_ms(200 - ROUND_TRIP_MS).await;
+    cfg.require_rule(cfg.state(follower).0 == term, "It started an election within 200 ms.");
+    cfg.end("");
+}
+
 /// Goal: a leader sends at most ten heartbeats per second, even just after its election.
 /// Method: a server that has long been a follower is elected. In its first second, the other server
 /// may get fifteen requests, which leaves room for those of the election.
@@ -369,6 +401,31 @@ async fn newer_term_in_request_2a(sim: Sim) {
         cfg.within(TIMEOUT_MS, &|| !cfg.state(old).1).await,
         format!("After 2.5 seconds, server {old} still says that it is the leader."),
     );
+    cfg.end("");
+}
+
+/// Goal: a candidate adopts a newer term from a reply (§5.1).
+/// Method: a server starts when the others are several terms ahead, and asks for their votes.
+/// Error: the term in a reply to RequestVote is ignored, so the candidate stays behind.
+async fn newer_term_in_vote_reply_2a(sim: Sim) {
+    const NEWER_TERM: Term = 3;
+    let cfg = isolated(&sim, 3);
+    cfg.crash(0);
+    let are_ahead = || [1, 2].iter().all(|&i| cfg.state(i).0 >= NEWER_TERM);
+    cfg.skip_unless(cfg.within(NEWER_TERM * TIMEOUT_MS, &are_ahead).await, NO_TERM_BEGUN);
+    cfg.start_server(0);
+    let ends = [1, 2].map(|i| cfg.open_link(0, i));
+    ends.iter().for_each(|end| cfg.net().hold_requests(end));
+    cfg.skip_unless(cfg.within(ELECTION_MS, &|| cfg.state(0).0 > 0).await, NO_TERM_BEGUN);
+    // A reply may be a request of its own, so the way back is open for a moment.
+    cfg.open_link(1, 0);
+    ends.iter().for_each(|end| cfg.net().release(end));
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    cfg.set_one_way_link_enabled(1, 0, false);
+    cfg.skip_unless(cfg.rpc_count(1) > 0, "the candidate asked for no vote");
+    cfg.tell(format!("Server 0 asked servers in term {NEWER_TERM} or later for their votes."));
+    let has_adopted = cfg.within(HEARTBEAT_MS, &|| cfg.state(0).0 >= NEWER_TERM).await;
+    cfg.require_rule(has_adopted, format!("They replied, but it is in term {}.", cfg.state(0).0));
     cfg.end("");
 }
 

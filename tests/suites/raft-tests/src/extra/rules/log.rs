@@ -2,10 +2,12 @@
 
 use simulator::{Case, Sim, cases};
 
+use super::election::NO_TERM_BEGUN;
 use crate::{
     config::Config,
     script::{
-        CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS,
+        CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HANG_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS,
+        TIMEOUT_MS,
     },
     snapshot_stage::{LARGE_PAYLOAD_BYTES, large_command},
 };
@@ -28,6 +30,11 @@ pub(crate) const CASES: &[Case] = cases! {
     "2B" Extra "TestRefusedEntries2B" rejected_request_resets_timer_2b "Test (2B): a refused AppendEntries still resets the election timer";
     "2B" Extra "TestConflictReplaced2B" conflict_is_replaced_2b "Test (2B): an old leader's entries are replaced";
     "2B" Extra "TestCommitLimit2B" commit_stops_at_request_2b "Test (2B): a heartbeat reaches a conflicting log";
+    "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
+    "2B" Extra "TestElectableWins2B" electable_server_stands_2b "Test (2B): a refused candidate keeps raising the term";
+    "2B" Alias "TestCommitWhileBusy2B" busy_service_of_leader_2b "Test (2B): the leader's service is busy";
+    "2C" Alias "TestFigure8Scripted2C" old_entry_waits_2b "Test (2C): a new leader inherits an uncommitted entry";
+    "2B" Alias "TestCatchesUpAlone2B" followers_deliver_2b "Test (2B): the followers deliver a command";
 };
 
 /// Goal: the leader gives each command the next index of its log.
@@ -68,8 +75,10 @@ async fn others_refuse_commands_2b(sim: Sim) {
 
 /// Goal: the leader delivers a command once a majority has stored it, and no sooner (§5.3).
 /// Method: a bare majority of three, four or five servers must commit a command within two seconds.
-/// Then the leader loses another follower and gets a command, which it must not deliver.
-/// Error: the replies do not advance the commit index, or nothing sends on the apply channel.
+/// Then the leader loses another follower and gets a command, which it must not deliver. Its calls
+/// to that follower either fail or hang.
+/// Error: the replies do not advance the commit index, nothing sends on the apply channel, or a
+/// call that times out counts as a success.
 async fn leader_commits_command_2b(sim: Sim) {
     let servers = 3 + sim.variant(3);
     let (cfg, majority) = (Config::for_script(&sim, servers), servers / 2 + 1);
@@ -81,12 +90,18 @@ async fn leader_commits_command_2b(sim: Sim) {
     ));
     cfg.judge_delivery(&[leader], index, COMMIT_MS).await;
     cfg.disconnect(leader + 1);
+    let calls_hang = sim.variant(4) == 0;
+    if calls_hang {
+        cfg.net().hold_requests(cfg.endpoint_name(leader, leader + 1));
+    }
+    let ending = if calls_hang { " Its calls to another one hung for ten seconds." } else { "" };
     let index = cfg.submit(leader, 102);
     cfg.tell(format!(
-        "Leader {leader} appended entry {index}, which only {} of {servers} servers could store.",
+        "Leader {leader} appended entry {index}, which only {} of {servers} servers could \
+         store.{ending}",
         majority - 1
     ));
-    cfg.sleep_ms(HEARTBEAT_MS).await;
+    cfg.sleep_ms(if calls_hang { HANG_MS } else { HEARTBEAT_MS }).await;
     cfg.require_rule(cfg.applied(leader) < index, "It delivered the entry.");
     cfg.end("");
 }
@@ -222,17 +237,18 @@ async fn busy_service_of_leader_2b(sim: Sim) {
 }
 
 /// Goal: the followers learn of a commit without any further command (Figure 2, AppendEntries 5).
-/// Method: all three servers must deliver a single command, and then two more.
-/// Error: heartbeats do not carry the commit index.
+/// Method: all three servers must deliver a single command, and then 2 or 300 more.
+/// Error: heartbeats do not carry the commit index, or each commit delivers only a limited batch.
 async fn followers_deliver_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
     let [leader, followers @ ..] = cfg.roles().await;
-    for count in [1, 2] {
+    let batch = if sim.variant(4) == 0 { (300, CATCH_UP_MS) } else { (2, COMMIT_MS) };
+    for (count, ms) in [(1, COMMIT_MS), batch] {
         cfg.tell_preparing();
         let last = cfg.submit_many(leader, 100 * count, count);
-        cfg.require_delivery(&[leader], last, COMMIT_MS).await;
+        cfg.require_delivery(&[leader], last, ms).await;
         cfg.tell(format!("Leader {leader} delivered entry {last}, and no message was lost."));
-        cfg.judge_delivery(&followers, last, COMMIT_MS).await;
+        cfg.judge_delivery(&followers, last, ms).await;
     }
     cfg.end("");
 }
@@ -478,4 +494,74 @@ async fn commit_stops_at_request_2b(sim: Sim) {
     cfg.connect(old);
     cfg.require_delivery(&[old], 1, CATCH_UP_MS).await;
     cfg.end("");
+}
+
+/// Goal: every follower gets regular heartbeats, however busy the leader is (§5.2).
+/// Method: one follower's replies are held back, and the leader gets a command every 50 ms.
+/// Error: all followers share one heartbeat timer, or the leader awaits a request with entries.
+async fn busy_leader_2b(sim: Sim) {
+    const COMMAND_INTERVAL_MS: u64 = 50;
+    let cfg = Config::for_script(&sim, 3);
+    let [leader, late, _] = cfg.roles().await;
+    cfg.net().hold_replies(cfg.endpoint_name(leader, late));
+    cfg.tell(format!(
+        "Leader {leader} kept getting commands, and server {late} was slow to reply."
+    ));
+    let (term, _) = cfg.state(late);
+    for command in 0..COMMIT_MS / COMMAND_INTERVAL_MS {
+        cfg.submit(leader, command);
+        cfg.sleep_ms(COMMAND_INTERVAL_MS).await;
+        cfg.require_rule(cfg.state(late).0 == term, "An election began.");
+    }
+    cfg.end("");
+}
+
+/// This many requests, one every [`HEARTBEAT_MS`], outlast even a slow election timer.
+pub(super) const STALLING_REQUESTS: usize = 12;
+
+/// Goal: a server that cannot win an election does not block the one that can.
+/// Method: a candidate that lacks an entry asks a server without a leader every 250 ms, each time in
+/// a newer term. That server must start an election of its own.
+/// Error: every newer term resets the election timer.
+async fn electable_server_stands_2b(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let [leader, voter, behind] = cfg.roles().await;
+    cfg.disconnect(behind);
+    cfg.commit_on(&[leader, voter], 101.into()).await;
+    let end = cfg.record_requests(behind, voter);
+    let mut requests_by_term = Vec::new();
+    for _ in 0..STALLING_REQUESTS {
+        let (term, before) = (cfg.state(behind).0, cfg.net().kept(&end));
+        cfg.skip_unless(
+            cfg.within(TIMEOUT_MS, &|| cfg.state(behind).0 > term).await,
+            NO_TERM_BEGUN,
+        );
+        cfg.sleep_ms(POLL_MS).await;
+        requests_by_term.push(cfg.net().kept(&end) - before);
+    }
+    cfg.disconnect(leader);
+    cfg.tell(format!(
+        "Leader {leader} was cut off. Server {behind}, which lacks an entry and cannot win, asked \
+         server {voter} for its vote every 250 ms, each time in a newer term."
+    ));
+    check_requests_keep_timer(&cfg, [behind, voter, leader], &requests_by_term).await;
+}
+
+/// Delivers the kept requests of `candidate` in batches of these sizes. The test's rule is broken
+/// unless `voter` asks the `third` server for its vote meanwhile.
+pub(super) async fn check_requests_keep_timer(
+    cfg: &Config,
+    [candidate, voter, third]: [usize; 3],
+    batches: &[usize],
+) {
+    let own = cfg.record_requests(voter, third);
+    let _judging = cfg.sim().judge_rule();
+    for &count in batches {
+        cfg.net().deliver_kept_all_the_same(cfg.endpoint_name(candidate, voter), count);
+        cfg.sleep_ms(HEARTBEAT_MS).await;
+        if cfg.net().kept(&own) > 0 {
+            return cfg.end("");
+        }
+    }
+    cfg.require(false, format!("Server {voter} started no election for three seconds."));
 }

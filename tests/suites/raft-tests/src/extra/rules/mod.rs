@@ -1,4 +1,4 @@
-//! The checks of the rules of `make next`, with one file for each part.
+//! The checks of the rules of `make next`, with one file for each part or topic.
 //!
 //! A check brings about one situation, and needs only the work up to its milestone. It observes
 //! `get_state`, `start`, the apply channel, the storage, and the number and size of messages. It
@@ -7,5 +7,7 @@
 
 pub(super) mod election;
 pub(super) mod log;
+pub(super) mod older_terms;
 pub(super) mod persistence;
+pub(super) mod slow_peers;
 pub(super) mod snapshots;

@@ -22,6 +22,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "2C" Extra "TestLeaderSaves2C" leader_saves_entry_2c "Test (2C): a leader crashes after a commit";
     "2C" Extra "TestVoteAloneSaved2C" vote_without_new_term_is_saved_2c "Test (2C): a voter that knew the term restarts";
     "2C" Extra "TestLongConflict2C" long_conflict_is_skipped_2c "Test (2C): the leader skips a long conflict";
+    "2C" Alias "TestVoteSurvivesCrash2C" voter_restarts_2c "Test (2C): a voter restarts between two candidates";
+    "2C" Alias "TestCommittedSurvives2C" follower_saves_entry_2c "Test (2C): a follower crashes after its reply";
+    "2C" Alias "TestVoteInKnownTerm2C" vote_without_new_term_is_saved_2c "Test (2C): a voter that knew the term restarts";
 };
 
 /// Goal: a restarted server continues in the term that it was in (Figure 2, *Persistent state*).

@@ -11,7 +11,9 @@ use super::log::{
 };
 use crate::{
     config::Config,
-    script::{CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HEARTBEAT_MS, ROUND_TRIP_MS, TIMEOUT_MS},
+    script::{
+        CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HANG_MS, HEARTBEAT_MS, ROUND_TRIP_MS, TIMEOUT_MS,
+    },
     snapshot_2d::MAX_LOG_SIZE,
     snapshot_stage::large_command,
 };
@@ -36,6 +38,19 @@ pub(crate) const CASES: &[Case] = cases! {
     "2D" Extra "TestSnapshotOfPrefix2D" snapshot_covers_prefix_2d "Test (2D): a snapshot covers only part of the follower's log";
     "2D" Extra "TestConflictDropped2D" snapshot_replaces_conflicting_log_2d "Test (2D): a snapshot replaces conflicting, uncommitted entries";
     "2D" Extra "TestNewerSnapshotMeanwhile2D" newer_snapshot_before_reply_2d "Test (2D): the leader takes a snapshot before a reply arrives";
+    "2D" Alias "TestLateSnapshot2D" delayed_copy_of_snapshot_2d "Test (2D): a delayed copy of a snapshot";
+    "2D" Alias "TestLateSnapshotReply2D" newer_snapshot_before_reply_2d "Test (2D): the leader takes a snapshot before a reply arrives";
+    "2D" Alias "TestEntriesBehindSnapshot2D" snapshot_covers_prefix_2d "Test (2D): a snapshot covers only part of the follower's log";
+    "2D" Alias "TestEntriesBelowSnapshot2D" request_begins_in_snapshot_2d "Test (2D): a request begins inside the follower's snapshot";
+    "2D" Alias "TestSnapshotInit2D" restart_resumes_after_snapshot_2d "Test (2D): a restarted server resumes after its snapshot";
+    "2D" Alias "TestEmptyLogs2D" voter_with_empty_log_2d "Test (2D): a voter's last entry is in its snapshot";
+    "2D" Alias "TestOneBehind2D" lagging_follower_gets_snapshot_2d "Test (2D): a follower needs discarded entries";
+    "2D" Alias "TestSnapshotInIsolation2D" snapshot_in_later_term_2d "Test (2D): a snapshot is taken in a later term than its last entry";
+    "2D" Alias "TestSnapshotThenLeaderDies2D" lagging_follower_gets_snapshot_2d "Test (2D): a follower needs discarded entries";
+    "2D" Alias "TestOnlySnapshotsArrive2D" snapshot_resets_timer_2d "Test (2D): snapshots are a follower's only heartbeats";
+    "2D" Alias "TestSnapshotCalls2D" older_snapshot_call_2d "Test (2D): the service passes an older snapshot";
+    "2D" Alias "TestSnapshotWhileBusy2D" snapshot_is_delivered_in_order_2d "Test (2D): a snapshot and the next entry wait for the service";
+    "2D" Alias "TestAtomicSnapshot2D" snapshot_and_log_are_one_save_2d "Test (2D): a snapshot and its log are one save";
 };
 
 /// The number of entries by which a snapshot is ahead of a follower. A server may keep the last few
@@ -59,7 +74,7 @@ async fn store_snapshots(cfg: &Config, servers: &[usize], index: Index) {
 
 /// Lets `servers`, of which the first leads, commit [`GAP`] entries and replace them with a
 /// snapshot. Returns its index.
-async fn commit_and_trim(cfg: &Config, servers: &[usize]) -> Index {
+pub(super) async fn commit_and_trim(cfg: &Config, servers: &[usize]) -> Index {
     let last = cfg.submit_many(servers[0], cfg.applied(servers[0]) + 1, GAP);
     cfg.require_delivery(servers, last, CATCH_UP_MS).await;
     store_snapshots(cfg, servers, last).await;
@@ -322,13 +337,37 @@ async fn require_snapshot(cfg: &Config, follower: usize) {
 }
 
 /// Goal: a follower that needs a discarded entry gets the leader's snapshot (§7).
-/// Method: a follower misses some entries, which the others replace with a snapshot.
-/// Error: there is no InstallSnapshot, or the follower does not deliver it.
+/// Method: a follower misses some entries, which the others replace with a snapshot. On every other
+/// seed they then restart. On every fourth, the follower lacks only the snapshot's last entry.
+/// Error: there is no InstallSnapshot, the follower does not deliver it, or a restarted leader has
+/// not read its snapshot.
 async fn lagging_follower_gets_snapshot_2d(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
+    if sim.variant(4) == 0 {
+        return check_follower_one_behind(&cfg).await;
+    }
     let follower = connect_behind_snapshot(&cfg).await;
-    let _judging = sim.judge_rule();
+    if sim.variant(2) == 1 {
+        [1, 2].into_iter().for_each(|k| cfg.restart(follower + k));
+        cfg.tell(format!(
+            "Server {follower} missed entries 1 to {GAP}, which the others replaced with a \
+             snapshot. They restarted, and it was connected again."
+        ));
+    }
+    let _judging = sim.judge_rule().with_safety_violations();
     require_snapshot(&cfg, follower).await;
+    cfg.end("");
+}
+
+/// Ends a test whose rule is broken unless a follower gets the last entry of the others' snapshot.
+async fn check_follower_one_behind(cfg: &Config) {
+    let [leader, other, behind] = commit_on_all(cfg, 1).await;
+    cfg.disconnect(behind);
+    cfg.commit_on(&[leader, other], 2.into()).await;
+    store_snapshots(cfg, &[leader, other], 2).await;
+    cfg.connect(behind);
+    cfg.tell(format!("Server {behind} missed only entry 2, with which the others' snapshot ends."));
+    cfg.judge_delivery(&[behind], 2, CATCH_UP_MS).await;
     cfg.end("");
 }
 
@@ -389,7 +428,7 @@ async fn snapshot_is_delivered_in_order_2d(sim: Sim) {
 
 /// Lets a follower start only after the others have taken a snapshot up to [`GAP`]. Returns the
 /// leader, the third server, that follower, and the leader's endpoint to it, which is its only link.
-async fn start_behind_snapshot(cfg: &Config) -> ([usize; 3], String) {
+pub(super) async fn start_behind_snapshot(cfg: &Config) -> ([usize; 3], String) {
     let follower = 2;
     cfg.crash(follower);
     let [leader, other] = cfg.roles_among([0, 1]).await;
@@ -421,18 +460,29 @@ async fn hold_reply_to_snapshot(cfg: &Config) -> ([usize; 3], String) {
 
 /// Goal: the same leader resends a snapshot that was lost (§5.1: servers retry).
 /// Method: a server starts late and needs a snapshot. The requests before its start are lost, and
-/// so is one of the next three. It cannot ask for votes, so the leader stays the same.
-/// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
-/// bug, because a new leader starts without the flag.
+/// so is one of the next three. It cannot ask for votes, so the leader stays the same. On every
+/// fourth seed, the calls before its start hang for ten seconds.
+/// Error: a call that times out counts as a success, or the leader sets a "snapshot in flight" flag
+/// that only a reply clears. Elections hide these bugs, because a new leader starts afresh.
 async fn lost_snapshot_2d(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
     let ([leader, _, follower], end) = start_behind_snapshot(&cfg).await;
     let state = cfg.state(leader);
-    cfg.net().keep_requests(&end, sim.variant(3) as u64);
+    let calls_hang = sim.variant(4) == 3;
+    if calls_hang {
+        cfg.crash(follower);
+        cfg.net().hold_requests(&end);
+        cfg.sleep_ms(HANG_MS).await;
+        cfg.net().lose_held(&end);
+        cfg.start_server(follower);
+        cfg.open_link(leader, follower);
+    }
+    let fault = if calls_hang { "hung for ten seconds and were lost" } else { "were lost" };
+    cfg.net().keep_requests(&end, sim.variant(4) as u64);
     cfg.within(COMMIT_MS, &|| cfg.net().kept(&end) > 0).await;
     cfg.net().keep_no_requests(&end);
     cfg.tell(format!(
-        "Server {follower} needed the snapshot of leader {leader}, whose requests to it were lost \
+        "Server {follower} needed the snapshot of leader {leader}, whose requests to it {fault} \
          at first, but not later."
     ));
     let is_deposed = || cfg.state(leader) != state;
@@ -445,13 +495,15 @@ async fn lost_snapshot_2d(sim: Sim) {
 
 /// Goal: a snapshot from the leader resets the election timer (Figure 2, *Followers*).
 /// Method: a follower's replies to a snapshot are lost, so that the leader keeps sending it.
-/// Error: only the handler of AppendEntries resets the timer.
+/// Error: only the handler of AppendEntries resets the timer, or adopts a newer term.
 async fn snapshot_resets_timer_2d(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
     let ([leader, _, follower], _) = hold_reply_to_snapshot(&cfg).await;
     cfg.tell(format!(
         "Server {follower} stored the snapshot of leader {leader}, but its replies were lost."
     ));
+    let [term, own] = [leader, follower].map(|i| cfg.state(i).0);
+    cfg.require_rule(own >= term, format!("It is in term {own}, but the leader's is {term}."));
     check_requests_reset_timer(&cfg, [leader, follower]).await;
 }
 
