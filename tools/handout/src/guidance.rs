@@ -168,7 +168,7 @@ fn first_hint_levels_only(hints: &str, scope: &HandoutScope) -> String {
 /// A row of `cases!` that is not an official test. It captures the row before its title, the
 /// test's kind, its name, and a title of the form `Test (2A): …`.
 static EXTRA_TEST_ROW: LazyLock<Regex> = LazyLock::new(|| {
-    regex(r#"("\w+" (Extra|Threaded|Scenario)[ \w]* "([^"]+)" \w+ ")(Test[^:"]*:[^"]*)?"#)
+    regex(r#"("\w+" (Extra|Alias|Threaded|Scenario)[ \w]* "([^"]+)" \w+ ")(Test[^:"]*:[^"]*)?"#)
 });
 
 /// The field of the macro `finding!` that says what a solution must do.
@@ -183,7 +183,9 @@ fn without_remedies(source: &str) -> Cow<'_, str> {
 fn without_explanations(source: &str) -> String {
     let untitled = |row: &Captures<'_>| match row.get(4).and_then(|it| it.as_str().split_once(':'))
     {
-        Some((start, _)) if &row[2] == "Extra" => format!("{}{start}: {}", &row[1], &row[3]),
+        Some((start, _)) if matches!(&row[2], "Extra" | "Alias") => {
+            format!("{}{start}: {}", &row[1], &row[3])
+        }
         _ => row[0].to_owned(),
     };
     without_comments(&EXTRA_TEST_ROW.replace_all(source, untitled))
