@@ -28,14 +28,14 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A leader that has been replaced answers no Get, and confirms no write \
                             that it has lost.",
-                tests: &["TestOldLeader4B"],
+                tests: &["TestReplacedLeader4B"],
             },
             Rule {
                 id: "shard-slow-servers",
                 purpose: Purpose::Safety,
                 statement: "Calls return the right results, however long a message or a commit \
                             takes.",
-                tests: &["TestSlowServers4B"],
+                tests: &["TestSlowGroup4B"],
             },
             Rule {
                 id: "shard-result-not-missed",

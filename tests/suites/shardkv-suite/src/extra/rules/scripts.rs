@@ -16,7 +16,7 @@ use crate::{
 };
 
 pub(crate) const CASES: &[Case] = cases! {
-    "4B" Extra "TestSlowServers4B" slow_servers_4b "Test: each message of a clerk takes ten seconds";
+    "4B" Extra "TestSlowGroup4B" slow_group_4b "Test: each message of a clerk takes ten seconds";
     "4B" Extra "TestSlowTransfer4B" slow_transfer_4b "Test: each message of a transfer takes ten seconds";
     "4B" Extra "TestSilentPeer4B" silent_peer_4b "Test: a group is silent at each stage of a transfer";
     "4B" Extra "TestSlowController4B" slow_controller_4b "Test: the controller's answers to the groups take ten seconds";
@@ -27,7 +27,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// Method: each request and each reply of a few calls is held for ten seconds in turn. Then the
 /// group or the controller is silent, or cannot commit, for that long.
 /// Error: after a timeout, the clerk returns or takes a new serial number, or the handler answers.
-async fn slow_servers_4b(sim: Sim) {
+async fn slow_group_4b(sim: Sim) {
     let (stage, _) = &Stage::start(&sim, 1, None).await;
     let slow = SlowPeers::new(&sim, stage.cfg.net());
     slow.run_at_once(&|round| Box::pin(check_slow_calls(stage, round))).await;

@@ -22,8 +22,8 @@ pub(crate) const CASES: &[Case] = cases! {
     "4B" Extra "TestLostShard4B" lost_shard_4b "Test: a group stops serving a shard that it has lost";
     "4B" Extra "TestSwitchInLog4B" switch_in_log_4b "Test: a new leader knows its group's configuration";
     "4B" Extra "TestRejectedClerk4B" rejected_clerk_4b "Test: a clerk that is rejected finds the new owner";
-    "4B" Extra "TestOldLeader4B" old_leader_4b "Test: a Get and a Put wait at a replaced leader";
-    "4B" Alias "TestStaleLeaderStrict4B" old_leader_4b "Test: a Get and a Put wait at a replaced leader";
+    "4B" Extra "TestReplacedLeader4B" replaced_leader_4b "Test: a Get and a Put wait at a replaced leader";
+    "4B" Alias "TestStaleLeaderStrict4B" replaced_leader_4b "Test: a Get and a Put wait at a replaced leader";
     "4B" Alias "TestRejectionStrict4B" wrong_group_4b "Test: a group does not answer for another group's shard";
 };
 
@@ -166,7 +166,7 @@ async fn rejected_clerk_4b(sim: Sim) {
 /// old leader, until the partition heals at once or after ten seconds.
 /// Error: a Get does not go through the log, or a handler reports success after a timeout, or as
 /// soon as its index is applied.
-async fn old_leader_4b(sim: Sim) {
+async fn replaced_leader_4b(sim: Sim) {
     let (stage, mut reader) = Stage::start(&sim, 1, None).await;
     let (Stage { cfg, story, key, .. }, old) = (&stage, stage.leader(A).await);
     let [mut writer, other] = [(); 2].map(|()| cfg.make_client());
