@@ -141,12 +141,12 @@ fn a_schedule_file_is_readable_in_every_text_encoding() {
 fn a_failure_that_needs_two_faults_is_found() {
     let lab = LabRunner::new();
     let all = run_lab_expecting_code(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
-    // There are three calls with six faults each: a lost, late or duplicated (early or late)
-    // request, and a lost or late reply.
+    // There are three calls with eight faults each: the request or the reply is lost, late or very
+    // late, or the request is duplicated, early or late.
     assert_contains_all(
         &all,
         &[
-            "TestWorldPatience: all 19 schedules with at most 1 fault tried, none breaks an invariant",
+            "TestWorldPatience: all 25 schedules with at most 1 fault tried, none breaks an invariant",
         ],
     );
     let report = run_lab_expecting_code(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
@@ -187,7 +187,7 @@ fn a_skipped_scenario_is_reported() {
     );
     assert_contains_all(
         &both,
-        &["all 19 schedules with at most 1 fault tried, none breaks an invariant", skipped],
+        &["all 25 schedules with at most 1 fault tried, none breaks an invariant", skipped],
     );
 }
 
@@ -201,12 +201,12 @@ fn repeated_messages_get_faults_only_with_the_unreduced_option() {
     assert_contains_all(
         &few,
         &[
-            "TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant",
+            "TestWorldRepetitions: all 9 schedules with at most 1 fault tried, none breaks an invariant",
         ],
     );
     let all =
         run_lab_expecting_code(&LabRunner::new(), 0, &[&explore[..], &["--unreduced"]].concat());
-    assert_contains_all(&all, &["all 25 schedules"]);
+    assert_contains_all(&all, &["all 33 schedules"]);
 }
 
 /// A search from the middle of a run keeps the earlier events and the run's schedule. A call and

@@ -5,7 +5,7 @@
 
 use milestones::milestones_of;
 use protocol::course::{Lab, lab_of_crate};
-use test_support::assert_contains_all;
+use test_support::{assert_contains_all, output_to_string};
 
 use crate::{Solution, actor_stack, ordinary::assert_no_remarks};
 
@@ -15,17 +15,28 @@ fn labs_of_actor_stack() -> impl Iterator<Item = &'static Lab> {
     edition.labs().filter(|lab| lab.simulated)
 }
 
-/// Asserts that all rules of a lab hold, which a test that is only skipped does not show.
+/// Asserts that all rules of a lab hold, which a test that is only skipped does not show. Only the
+/// tests that pause a thread at a mutex may be skipped, because actors have none.
 /// `services` has the variables that replace other crates than Raft.
 #[track_caller]
 fn assert_milestones_are_reached(raft: &Solution, services: &str, lab: &Lab) {
     let arguments = format!("next LAB={} ARGS=--all SEED=1 {services}", lab.name);
-    let output = raft.assert_make_passes(&arguments);
+    let result = raft.make(&arguments);
+    let [output, remarks] = [&result.stdout, &result.stderr].map(|text| output_to_string(text));
+    assert!(result.status.success(), "make {arguments}\n{output}{remarks}");
+    let mut unchecked = remarks.split('`').filter(|word| word.starts_with("Test"));
+    assert!(unchecked.all(needs_mutex), "make {arguments}\n{remarks}");
     for step in lab.steps() {
         for milestone in milestones_of(step).iter().filter(|it| !it.rules.is_empty()) {
-            assert_contains_all(&output, &[&format!("passed  {}  {}", step.name, milestone.title)]);
+            let mut tests = milestone.rules.iter().flat_map(|rule| rule.tests);
+            let word = if tests.any(|test| needs_mutex(test)) { "" } else { "passed" };
+            assert_contains_all(&output, &[&format!("{word}  {}  {}", step.name, milestone.title)]);
         }
     }
+}
+
+fn needs_mutex(test: &str) -> bool {
+    test.starts_with("TestPreempted")
 }
 
 #[test]
