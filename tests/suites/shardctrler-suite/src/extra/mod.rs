@@ -43,10 +43,8 @@ const REFERENCE_ONLY_CASES: &[Case] = cases! {
 
 /// Returns the tests. With another design they can only be skipped, so they run only on request.
 fn reference_only_cases() -> Vec<Case> {
-    REFERENCE_ONLY_CASES
-        .iter()
-        .map(|&case| if cfg!(feature = "inside") { case } else { case.slow() })
-        .collect()
+    let can_run = cfg!(feature = "inside");
+    REFERENCE_ONLY_CASES.iter().map(|&case| if can_run { case } else { case.slow() }).collect()
 }
 
 #[cfg(not(feature = "inside"))]

@@ -119,7 +119,7 @@ async fn share_lock(tester: &Tester, round: SlowRound) {
 struct PacedClerk(Client<Clerk>);
 
 impl PacedClerk {
-    const PAUSE: Duration = Duration::from_millis(50);
+    const PAUSE: Duration = Duration::from_millis(100);
 }
 
 impl KvClerk for PacedClerk {
