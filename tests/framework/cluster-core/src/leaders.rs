@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Cluster;
 
@@ -51,17 +51,25 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 return;
             }
             if attempt < PROMOTION_ATTEMPTS_MAX {
-                self.sim.narrate(format!(
-                    "only server {} can send requests to its peers",
-                    self.name(i)
-                ));
-                for from in (0..self.len()).filter(|&from| from != i) {
-                    (0..self.len()).for_each(|to| self.set_link_enabled(from, to, false));
-                }
-                self.wait_for_common_leader(|leader| leader == i).await;
+                self.force_election_of(i).await;
             }
         }
         self.sim.skip("the server that had lagged was not elected");
+    }
+
+    /// Cuts links so that server `i` is the only candidate that reaches its peers.
+    async fn force_election_of(&self, i: usize) {
+        let others = || (0..self.len()).filter(move |&other| other != i);
+        self.sim.narrate(format!("the test cuts links so that {} is elected", self.name(i)));
+        // The other followers still hear from the leader, so even faster timers start no election.
+        others().for_each(|from| self.set_link_enabled(from, i, false));
+        let elected = || self.wait_for_common_leader(|leader| leader == i);
+        if timeout(ELECTION_TIME / 2, elected()).await.is_err() {
+            // With pre-vote, a follower supports no candidate while it hears from a leader.
+            others()
+                .for_each(|from| others().for_each(|to| self.set_link_enabled(from, to, false)));
+            elected().await;
+        }
     }
 
     async fn wait_for_common_leader(&self, is_wanted: impl Fn(usize) -> bool) -> Option<usize> {
