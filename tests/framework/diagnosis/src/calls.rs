@@ -71,7 +71,7 @@ impl<'a> Attempt<'a> {
         // The reply to a duplicate may leave after the client has got the first reply.
         let replied = message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
         // A test that fails may drop the call itself, at the very end.
-        let end = trace.events.last().map_or(0, |last| last.micros());
+        let end = trace.events.last().map_or(0, trace::Event::micros);
         let given_up = message.given_up.filter(|&at| moment(at).micros < end);
         Attempt {
             to: message.to,

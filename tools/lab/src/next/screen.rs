@@ -226,7 +226,7 @@ pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> St
             Some(_) => {}
             None => {
                 text +=
-                    &format!("\nThis run has only missed a deadline, so you may go on.\n{story}")
+                    &format!("\nThis run has only missed a deadline, so you may go on.\n{story}");
             }
         }
     }
