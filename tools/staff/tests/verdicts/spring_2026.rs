@@ -78,7 +78,7 @@ fn mistakes_in_the_actor_raft_are_traced_to_their_rules() {
 #[test]
 fn every_run_finds_a_put_that_unlocks_tokios_mutex() {
     let output = Solution::with_mistakes("kvsrv1-put-is-atomic/async-unlock")
-        .assert_make_fails("test-kvsrv1 TEST=TestRacingPuts SEED=1 RUNS=500");
+        .assert_make_fails("test-kvsrv1 TEST=TestPreemptedPut SEED=1 RUNS=500");
     assert_contains_all(&output, &["runs: 0 passed, 500 failed"]);
 }
 
