@@ -33,6 +33,8 @@ async fn old_vote_request_2a(sim: Sim) {
         restart_voter_until(&cfg, || cfg.net().kept(&end) >= count && cfg.state(0).0 > 0).await;
     }
     let (older, _) = cfg.state(0);
+    // A resent request of that term must not arrive, because server 1 may not save its term yet.
+    restart_voter_until(&cfg, || cfg.state(0).0 > older).await;
     cfg.net().keep_no_requests(&end);
     cfg.net().hold_replies(&end);
     restart_voter_until(&cfg, || cfg.state(1).0 > older).await;
