@@ -66,7 +66,8 @@ impl SlowPeers {
         SlowPeers { sim: sim.clone(), rounds }
     }
 
-    /// Runs `script` with each message slow, and with a silent group from each message on. All
+    /// Runs `script` once for each of its messages, and holds that message. In further rounds, the
+    /// message's group falls silent instead; four consecutive seeds try every message for that. All
     /// rounds run at once, so each needs its own client and its own data.
     pub async fn run_at_once(&self, script: &Script<'_>) {
         let count = self.count_positions(Slow::Message, script).await;
@@ -113,7 +114,7 @@ impl SlowPeers {
         positions
     }
 
-    /// Runs the script once, and returns the number of positions that it has passed.
+    /// Runs the script once, and returns how many of its messages could have been chosen.
     async fn run_round(&self, slow: Slow, position: Option<usize>, script: &Script<'_>) -> usize {
         let state = RoundState { slow, position, links: None, count: 0, hold: None };
         let number = self.rounds.lock().len();
@@ -141,7 +142,7 @@ struct RoundState {
     /// `None` in the round without a fault.
     position: Option<usize>,
     links: Option<Links>,
-    /// The number of positions that the script has passed.
+    /// The number of watched messages so far. With [`Slow::Commits`], only requests count.
     count: usize,
     hold: Option<Hold>,
 }

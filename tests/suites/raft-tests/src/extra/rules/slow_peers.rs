@@ -17,7 +17,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "2D" Extra "TestSlowSnapshot2D" slow_snapshot_2d "Test (2D): a message about a snapshot takes ten seconds";
 };
 
-/// The most messages that one run holds, one after the other.
+/// The maximum number of rounds with a fault in one run. Each such round holds one message.
 const ROUNDS_MAX: usize = 2;
 
 /// Waits until the round's slowness has come and gone, and returns whether there was any. The first

@@ -59,9 +59,9 @@ async fn slow_transfer_4b(sim: Sim) {
 }
 
 /// Goal: a transfer loses nothing and ends, however long the other group is silent.
-/// Method: a shard moves back and forth. From each message on, all messages between the groups are
-/// held for ten seconds.
-/// Error: a group gives up after some time or some attempts, and goes on or never tries again.
+/// Method: a shard moves back and forth. In each round, the link between the groups falls silent
+/// for ten seconds, beginning at a different message of the transfer.
+/// Error: a group stops retrying, and then either treats the transfer as finished or stays stuck.
 async fn silent_peer_4b(sim: Sim) {
     transfer_slowly(sim, Slow::Group).await;
 }

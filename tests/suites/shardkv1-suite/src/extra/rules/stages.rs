@@ -118,7 +118,7 @@ async fn slow_steps_5a(sim: Sim) {
     move_slowly(sim, Slow::Message).await;
 }
 
-/// From each message of a controller on, the group that it calls is silent for ten seconds. A
+/// In each round, a group falls silent for ten seconds at a different message of the change. A
 /// controller that stops waiting must not go on as if that step had succeeded.
 async fn silent_groups_5a(sim: Sim) {
     move_slowly(sim, Slow::Group).await;
