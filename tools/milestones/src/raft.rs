@@ -145,7 +145,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
         title: "Old messages do no harm",
         task: "Reject requests from older terms, and count a vote only in the term in which it was \
                requested. Granting a vote must reset the election timer. Refusing a second vote in \
-               one term, or a heartbeat from an older term, must not.",
+               one term, or a request from an older term, must not.",
         section: "ignore-old-messages",
         rules: &[
             Rule {
@@ -173,10 +173,16 @@ pub(crate) const ELECTION: &[Milestone] = &[
                 tests: &["TestOldLeaderIgnored"],
             },
             Rule {
+                id: "old-vote-request-keeps-timer",
+                purpose: Purpose::Progress,
+                statement: "A vote request from an older term does not reset the election timer.",
+                tests: &["TestOldVoteRequest"],
+            },
+            Rule {
                 id: "older-term-rejected",
                 purpose: Purpose::Safety,
                 statement: "A request from an older term is rejected, and changes nothing.",
-                tests: &["TestOldHeartbeat", "TestOldVoteRequest"],
+                tests: &["TestOldHeartbeat"],
             },
             Rule {
                 id: "elects-after-slow-calls",
@@ -301,7 +307,7 @@ pub(crate) const LOG: &[Milestone] = &[
             },
             Rule {
                 id: "busy-leader-sends-heartbeats",
-                purpose: Purpose::Progress,
+                purpose: Purpose::Advice,
                 statement: "A follower that is slow to reply gets heartbeats even while commands \
                             keep arriving.",
                 tests: &["TestBusyLeader"],
