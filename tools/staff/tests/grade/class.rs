@@ -223,6 +223,10 @@ fn write_refused_submissions(place: &impl Fn(&str) -> PathBuf) {
 
 /// Runs `lab grade-all` with the scratch build that all these tests share.
 fn run_grade_all(rig: &GradingFixture) -> Output {
+    // `grade-all` would replace a slot without a build by a copy of the default cache, which has
+    // another profile, and then compile every crate again. So build the first submission there.
+    write_solution_with_windows_line_endings(&rig.submission_folder());
+    rig.grade();
     let cache = rig.root().join("cache");
     fs::create_dir_all(&cache).expect("a folder can be made");
     symlink(GradingFixture::shared_build_cache(), cache.join("slot-1"))
