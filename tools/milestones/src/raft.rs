@@ -181,7 +181,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
             Rule {
                 id: "older-term-rejected",
                 purpose: Purpose::Safety,
-                statement: "A request from an older term is rejected, and changes nothing.",
+                statement: "A heartbeat from an older term changes no term and no role.",
                 tests: &["TestOldHeartbeat"],
             },
             Rule {

@@ -21,10 +21,10 @@ pub(crate) const CASES: &[Case] = cases! {
     "2A" Alias "TestDeposedHeartbeats2A" old_heartbeat_2a "Test (2A): a heartbeat from an older term";
 };
 
-/// Goal: a server refuses its vote to a request from an older term (Figure 2, RequestVote 1).
+/// Goal: a vote request from an older term does not reset the election timer (Figure 2, Followers).
 /// Method: a server votes for a candidate, and then gets that candidate's requests of earlier terms.
-/// A granted vote would reset its election timer, so it must start an election meanwhile.
-/// Error: the handler checks only whom the server has voted for, or adopts any term that differs.
+/// It must start an election meanwhile.
+/// Error: the handler grants the vote, because it checks only whom the server has voted for.
 async fn old_vote_request_2a(sim: Sim) {
     let cfg = isolated(&sim, 3);
     cfg.crash(2);
