@@ -7,7 +7,7 @@ use std::fs;
 
 use protocol::{TestKind, course::Edition, shell::quote_word};
 use staff::handout::{HandoutScope, Lab};
-use test_support::{assert_contains_all, output_to_string};
+use test_support::{assert_contains_all, includes_repetitions, output_to_string};
 
 use crate::{
     commands::{check_watch, run_make},
@@ -37,7 +37,6 @@ const SYNCHRONOUS_METHODS: [(&str, &str, &str); 7] = [
 pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     let scope = HandoutScope::course(edition);
     let handout = workspace.write_handout(&scope);
-    workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
     run_shell(workspace, "git init --quiet");
     let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
     let raft = raft.expect("every course has Raft");
@@ -48,6 +47,12 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
     }
     for lab in scope.students_labs() {
+        // The journey through an earlier edition takes the same crate through all the steps.
+        if lab.first_lab_with_same_solution() != lab && !includes_repetitions() {
+            paste_solution(workspace, lab);
+            pass_tests(workspace, lab);
+            continue;
+        }
         check_blank_lab(workspace, lab);
         if lab == raft && is_thorough {
             assert_contains_all(&cargo_test(workspace, lab, 101), &["`make next` says"]);
@@ -60,6 +65,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
             "git add --all && git -c user.name=Ada -c user.email=ada@example.org -c commit.gpgsign=false commit -qm Lab",
         );
         pass_tests(workspace, lab);
+        milestones::check_solved_lab(workspace, lab);
         if lab == raft && is_thorough {
             assert_contains_all(&cargo_test(workspace, lab, 0), &["... Passed", " 1 passed; "]);
             run_further_tests_of_raft(workspace, lab);
@@ -141,7 +147,6 @@ fn pass_tests(workspace: &Workspace, lab: Lab) {
         run_make(workspace, 0, &[&target, "SEED=1"]);
     }
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["make hand-in"]);
-    milestones::check_solved_lab(workspace, lab);
 }
 
 /// Runs `cargo test` for a lab's first part in the lab's folder, and returns its standard output.
@@ -214,6 +219,14 @@ fn run_shell(workspace: &Workspace, line: &str) -> String {
     run(workspace.command("sh").args(["-c", line]))
 }
 
+/// Type-checks all targets of each blank course, as a learner's editor does.
+pub(super) fn check_all_targets_of_courses(workspace: &Workspace) {
+    for edition in Edition::ALL {
+        workspace.write_handout(&HandoutScope::course(edition));
+        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+    }
+}
+
 /// Checks that each course compiles without guidance, and shows the first task of Raft. In the
 /// default edition, the guidance of Raft's first part has been released.
 pub(super) fn start_courses_without_guidance(workspace: &Workspace) {
@@ -222,6 +235,11 @@ pub(super) fn start_courses_without_guidance(workspace: &Workspace) {
         let released = if edition == Edition::default() { raft.parts[0] } else { "none" };
         let scope = HandoutScope::course(edition).without_guidance().with_guidance(released);
         workspace.write_handout(&scope.expect("the setting is valid"));
+        // A later edition has its own suites, but the same tools.
+        if edition != Edition::default() && !includes_repetitions() {
+            workspace.run_cargo(&["check", "--workspace", "--bin=*-suite"]);
+            continue;
+        }
         workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
         let task = run_make(workspace, 0, &["next", &format!("LAB={}", raft.label())]);
         assert_contains_all(&task, &["Milestone 1 is next."]);

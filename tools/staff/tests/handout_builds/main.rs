@@ -40,6 +40,7 @@ use std::{
 
 use protocol::course::Edition;
 use staff::handout::{HandoutScope, Lab};
+use test_support::includes_repetitions;
 
 use workspace::Workspace;
 
@@ -61,6 +62,10 @@ const ONLY_TYPE_CHECKED: [&str; 9] = [
     "blank-shardkv1",
 ];
 
+/// The guided handouts that differ from an earlier part's only in which functions are written.
+/// Without repetitions, they are only type-checked too.
+const LATER_PARTS: [&str; 4] = ["2B", "2C", "2D", "3B"];
+
 /// A check, with the name by which PARTS selects it.
 type Check = (String, Box<dyn Fn(&Workspace)>);
 
@@ -73,17 +78,21 @@ fn whole_course(edition: Edition) -> Check {
 }
 
 #[test]
-fn the_first_edition_can_be_solved_and_released_workspaces_can_be_updated() {
-    let updated = check("updated", updated::check_updated_workspaces);
-    run_selected_checks("first", vec![whole_course(Edition::ALL[0]), updated]);
+fn the_first_edition_can_be_solved_and_every_kind_of_course_builds() {
+    // All type checks of whole courses share this folder, and so the checked framework.
+    let checks = vec![
+        whole_course(Edition::ALL[0]),
+        check("all-targets", journey::check_all_targets_of_courses),
+        check("updated", updated::check_updated_workspaces),
+        // These workspaces change the framework, which is then compiled again. So they come last.
+        check("no-guidance", journey::start_courses_without_guidance),
+    ];
+    run_selected_checks("first", checks);
 }
 
 #[test]
-fn later_editions_can_be_solved_and_workspaces_without_guidance_build() {
-    let mut checks: Vec<Check> = Edition::ALL.into_iter().skip(1).map(whole_course).collect();
-    // These workspaces change the framework, which is then compiled again. So they come last.
-    checks.push(check("no-guidance", journey::start_courses_without_guidance));
-    run_selected_checks("later", checks);
+fn later_editions_can_be_solved() {
+    run_selected_checks("later", Edition::ALL.into_iter().skip(1).map(whole_course).collect());
 }
 
 #[test]
@@ -117,7 +126,7 @@ fn run_selected_checks(folder: &str, mut checks: Vec<Check>) {
 /// Writes, builds and checks one handout.
 fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     workspace.write_handout(scope);
-    if ONLY_TYPE_CHECKED.contains(&name) {
+    if ONLY_TYPE_CHECKED.contains(&name) || LATER_PARTS.contains(&name) && !includes_repetitions() {
         workspace.run_cargo(&["check", "--workspace", "--bin", scope.lab().suite_crate_name()]);
         return;
     }
@@ -168,7 +177,7 @@ fn handouts_in_build_order() -> Vec<(String, HandoutScope)> {
 }
 
 /// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
-/// some, as in `PARTS='2A blank-3 2026 released updated no-guidance'`.
+/// some, as in `PARTS='2A blank-3 2026 all-targets released updated no-guidance'`.
 fn is_check_selected(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()

@@ -17,7 +17,7 @@ use compatibility::{Release, releases};
 use protocol::course::Edition;
 use staff::handout::{Files, HandoutScope, HandoutStyle, Lab, remove_real_servers};
 use tempfile::TempDir;
-use test_support::output_to_string;
+use test_support::{includes_repetitions, output_to_string};
 use xtask::copy::{Replacement, WorkspaceCopy};
 
 use crate::workspace::Workspace;
@@ -59,12 +59,25 @@ fn has_white_box_tests(release: Release, lab: Lab) -> bool {
     release.is_at_least(if lab == Lab::MAPREDUCE { "1494174" } else { "c895a2b" })
 }
 
+/// Returns those of `all` releases whose solutions in this style are checked. A guided solution
+/// uses the private names of its own release, so each counts. A blank one has only the public
+/// interface, so the releases between the oldest and the newest are repetitions.
+fn releases_to_check(all: impl Iterator<Item = Release>, style: HandoutStyle) -> Vec<Release> {
+    let all: Vec<Release> = all.collect();
+    match all[..] {
+        [oldest, .., newest] if style == HandoutStyle::Blank && !includes_repetitions() => {
+            vec![oldest, newest]
+        }
+        _ => all,
+    }
+}
+
 /// Type-checks the programs that grading would build for each release and style. Cargo checks
 /// nothing again if a release has the same sources as the one before it.
 pub(super) fn check_earlier_releases(workspace: &Workspace) {
     let (arguments, mut blank_submissions) = (check_arguments(&LABS), Vec::new());
     for style in [HandoutStyle::Guided, HandoutStyle::Blank] {
-        for release in releases() {
+        for release in releases_to_check(releases(), style) {
             let name = format!("{} {style:?}", release.commit);
             let submission = create_submission(release, &workspace.reference, &LABS, style);
             let prepared = grading::prepare(submission.path(), &workspace.reference);
@@ -92,7 +105,8 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
     for (name, submission) in blank_submissions {
         check_as_replacement(workspace, &name, &submission.path().join("raft"));
     }
-    for release in releases().filter(|release| release.is_at_least(FIRST_WITH_2026)) {
+    let with_2026 = releases().filter(|release| release.is_at_least(FIRST_WITH_2026));
+    for release in releases_to_check(with_2026, HandoutStyle::Blank) {
         check_labs_of_2026(workspace, release);
     }
 }

@@ -49,8 +49,10 @@ fn check_release(workspace: &Workspace, release: Release) {
         let files = read_files_recursively(folder.path());
         workspace.synchronize_files(files.iter().map(|(path, bytes)| (&**path, &**bytes)), &scope);
         workspace.run_cargo(&["check", "--locked", "--workspace", "--all-targets"]);
-        // The last lab runs on the learner's Raft and services.
-        let last = scope.steps().pop().expect("a course has steps");
-        run_make(workspace, 0, &[&format!("test-{}", last.name), "SEED=1"]);
+        if edition == Edition::default() || includes_repetitions() {
+            // The last lab runs on the learner's Raft and services.
+            let last = scope.steps().pop().expect("a course has steps");
+            run_make(workspace, 0, &[&format!("test-{}", last.name), "SEED=1"]);
+        }
     }
 }

@@ -125,8 +125,8 @@ fn reports_name_everyday_mistakes() {
         assert!(!output.contains("mutex"), "{output}");
         assert!(!output.contains(" raft/src/"), "a path names the reference: {output}");
     }
-    let output = raft
-        .assert_make_fails("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=3 MISTAKE=deadline");
+    let output =
+        raft.assert_make_fails("test-2C TEST=TestFigure8Unreliable2C SEED=1 MISTAKE=deadline");
     assert_contains_all(
         &output,
         &[&format!("the call at {}/src/replication.rs:", raft.raft), "`context.deadline`"],

@@ -5,7 +5,7 @@
 
 use milestones::milestones_of;
 use protocol::course::{Lab, lab_of_crate};
-use test_support::{assert_contains_all, output_to_string};
+use test_support::{assert_contains_all, includes_repetitions, output_to_string};
 
 use crate::{Solution, actor_stack, ordinary::assert_no_remarks};
 
@@ -47,7 +47,8 @@ fn the_actor_stack_passes_without_a_remark() {
         assert_no_remarks(&arguments, &raft.assert_make_passes(&arguments));
     }
     // Without notes, all rules of Figure 2 are checked. Here a warning fails a run.
-    raft.assert_make_passes(&format!("test-raft1 SEED=2 RUNS=4 ARGS=--strict {services}"));
+    let runs = if includes_repetitions() { 4 } else { 1 };
+    raft.assert_make_passes(&format!("test-raft1 SEED=2 RUNS={runs} ARGS=--strict {services}"));
 }
 
 #[test]
