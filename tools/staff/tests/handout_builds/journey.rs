@@ -47,7 +47,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
     }
     for lab in scope.students_labs() {
-        // The journey through an earlier edition takes the same crate through all the steps.
+        // An earlier edition has the same crate and checks it fully, so only run its tests here.
         if lab.first_lab_with_same_solution() != lab && !includes_repetitions() {
             paste_solution(workspace, lab);
             pass_tests(workspace, lab);
@@ -235,7 +235,7 @@ pub(super) fn start_courses_without_guidance(workspace: &Workspace) {
         let released = if edition == Edition::default() { raft.parts[0] } else { "none" };
         let scope = HandoutScope::course(edition).without_guidance().with_guidance(released);
         workspace.write_handout(&scope.expect("the setting is valid"));
-        // A later edition has its own suites, but the same tools.
+        // The tools were checked with the default edition, so check only the suites of this one.
         if edition != Edition::default() && !includes_repetitions() {
             workspace.run_cargo(&["check", "--workspace", "--bin=*-suite"]);
             continue;

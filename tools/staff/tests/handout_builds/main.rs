@@ -63,7 +63,7 @@ const ONLY_TYPE_CHECKED: [&str; 9] = [
 ];
 
 /// The guided handouts that differ from an earlier part's only in which functions are written.
-/// Without repetitions, they are only type-checked too.
+/// If `LAB_TEST_ONCE` is set, they are type-checked but not run.
 const LATER_PARTS: [&str; 4] = ["2B", "2C", "2D", "3B"];
 
 /// A check, with the name by which PARTS selects it.
@@ -79,7 +79,7 @@ fn whole_course(edition: Edition) -> Check {
 
 #[test]
 fn the_first_edition_can_be_solved_and_every_kind_of_course_builds() {
-    // All type checks of whole courses share this folder, and so the checked framework.
+    // All type checks of whole courses share this folder, so cargo can reuse its work.
     let checks = vec![
         whole_course(Edition::ALL[0]),
         check("all-targets", journey::check_all_targets_of_courses),

@@ -23,7 +23,7 @@ pub(crate) const CASES: &[Case] = cases! {
 
 /// Goal: a vote request from an older term does not reset the election timer (Figure 2, Followers).
 /// Method: a server votes for a candidate, and then gets that candidate's requests of earlier terms.
-/// It must start an election meanwhile.
+/// The server must start an election while those requests keep arriving.
 /// Error: the handler grants the vote, because it checks only whom the server has voted for.
 async fn old_vote_request_2a(sim: Sim) {
     let cfg = isolated(&sim, 3);
