@@ -129,9 +129,18 @@ fn every_extra_test_has_a_hint() {
             command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
         (output.status.code(), output_to_string(&output.stdout))
     };
-    for case in test_support::all_test_cases().iter().filter(|case| {
+    let listing = Edition::ALL.map(|edition| hint(edition.year()).1).concat();
+    let (cases, mut asked_parts) = (test_support::all_test_cases(), BTreeSet::new());
+    for case in cases.iter().filter(|case| {
         matches!(case.kind, TestKind::Threaded | TestKind::Extra | TestKind::Scenario)
     }) {
+        // The listing already shows most goals. Ask for the other tests, for each name that could
+        // select the wrong test, and for one test of each part.
+        let is_listed = listing.contains(&format!("\n  {}\n     Goal: ", case.name));
+        let is_unique = cases.iter().filter(|other| other.name.contains(case.name)).count() == 1;
+        if !asked_parts.insert(case.part) && is_listed && is_unique {
+            continue;
+        }
         // Both editions have a `TestPlay3A`.
         let part = if case.part == "raft1" { "raft1/" } else { "" };
         let (code, printed) = hint(&format!("{part}{}", case.name));
