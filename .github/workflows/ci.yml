@@ -22,7 +22,8 @@ jobs:
           - { name: servers, checks: test-cluster check-disks }
           - { name: handouts, checks: check-handout }
           - { name: solutions, checks: test-fixtures }
-          - { name: slow, checks: slow }
+          - { name: slow-handouts, checks: slow check-handout }
+          - { name: slow-others, checks: slow test-fixtures check-disks new-user apple }
     env:
       # Ubuntu does not let the runner's chromium start its sandbox.
       CHROMIUM: google-chrome

@@ -27,7 +27,7 @@ pub use figure_8::play_figure_8;
 pub use processes::{descendants, poll_until_some, wait_until_all_exit};
 pub use programs::{all_test_cases, build_programs_once, lab_program_path};
 pub use saved::text_in_each_encoding;
-pub use skip::{includes_repetitions, skip};
+pub use skip::{includes_repetitions, one_of_each_kind, skip};
 pub use stage::{PlayPage, PlayServer, for_each_play_page};
 pub use visit::BrowserPage;
 pub use yaml::{Yaml, parse_yaml};

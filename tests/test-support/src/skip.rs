@@ -1,6 +1,7 @@
 //! Leaves out checks: those that this machine cannot run, and those that only repeat another.
 
 use std::{
+    collections::BTreeSet,
     fmt::Display,
     io::{self, Write},
     thread,
@@ -19,4 +20,13 @@ pub fn skip(reason: impl Display) {
 /// copy of a check. `.ci/run` turns them off with `LAB_TEST_ONCE`, and `.ci/run slow` runs them.
 pub fn includes_repetitions() -> bool {
     std::env::var_os("LAB_TEST_ONCE").is_none()
+}
+
+/// Returns the first of `cases` of each `kind`, or all of them if [`includes_repetitions`] holds.
+pub fn one_of_each_kind<T, K: Ord>(
+    cases: impl IntoIterator<Item = T>,
+    kind: impl Fn(&T) -> K,
+) -> Vec<T> {
+    let mut seen = BTreeSet::new();
+    cases.into_iter().filter(|case| seen.insert(kind(case)) || includes_repetitions()).collect()
 }

@@ -47,10 +47,11 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
     }
     for lab in scope.students_labs() {
-        // An earlier edition has the same crate and checks it fully, so only run its tests here.
+        // An earlier edition has the same crate and checks it fully, so only solve and grade it here.
         if lab.first_lab_with_same_solution() != lab && !includes_repetitions() {
             paste_solution(workspace, lab);
             pass_tests(workspace, lab);
+            hand_in_and_grade(workspace, lab);
             continue;
         }
         check_blank_lab(workspace, lab);
@@ -70,8 +71,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
             assert_contains_all(&cargo_test(workspace, lab, 0), &["... Passed", " 1 passed; "]);
             run_further_tests_of_raft(workspace, lab);
         }
-        run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
-        grade_archive(workspace, lab);
+        hand_in_and_grade(workspace, lab);
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
         println!("{lab}: solved and graded");
     }
@@ -172,7 +172,8 @@ fn run_further_tests_of_raft(workspace: &Workspace, raft: Lab) {
     );
 }
 
-fn grade_archive(workspace: &Workspace, lab: Lab) {
+fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
+    run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
     let folder = workspace.folder.join("hand-in");
     let policy = folder.join("policy.toml");
     fs::write(&policy, short_policy(lab)).expect("it can be written");
@@ -217,14 +218,6 @@ pub(super) fn edit_library(workspace: &Workspace, lab: Lab, edit: impl FnOnce(St
 #[track_caller]
 fn run_shell(workspace: &Workspace, line: &str) -> String {
     run(workspace.command("sh").args(["-c", line]))
-}
-
-/// Type-checks all targets of each blank course, as a learner's editor does.
-pub(super) fn check_all_targets_of_courses(workspace: &Workspace) {
-    for edition in Edition::ALL {
-        workspace.write_handout(&HandoutScope::course(edition));
-        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
-    }
 }
 
 /// Checks that each course compiles without guidance, and shows the first task of Raft. In the

@@ -46,7 +46,7 @@ use workspace::Workspace;
 
 /// One handout of each kind, in which all commands are tried. In the others, only the lab's tests
 /// are built and run.
-const FULLY_CHECKED: [&str; 4] = ["1", "blank-2", "4A", "blank-4B"];
+const FULLY_CHECKED: [&str; 3] = ["1", "blank-2", "4A"];
 
 /// The handouts whose blank labs the journeys test. They are only type-checked, to show that they
 /// contain the crates that they need.
@@ -79,10 +79,10 @@ fn whole_course(edition: Edition) -> Check {
 
 #[test]
 fn the_first_edition_can_be_solved_and_every_kind_of_course_builds() {
-    // All type checks of whole courses share this folder, so cargo can reuse its work.
+    // All type checks of the framework share this folder, so cargo can reuse its work.
     let checks = vec![
         whole_course(Edition::ALL[0]),
-        check("all-targets", journey::check_all_targets_of_courses),
+        check("all-targets", check_all_targets),
         check("updated", updated::check_updated_workspaces),
         // These workspaces change the framework, which is then compiled again. So they come last.
         check("no-guidance", journey::start_courses_without_guidance),
@@ -123,6 +123,15 @@ fn run_selected_checks(folder: &str, mut checks: Vec<Check>) {
     workspace.remove_build();
 }
 
+/// Type-checks all targets, as a learner's editor does, in a guided handout and in each blank course.
+fn check_all_targets(workspace: &Workspace) {
+    let guided = HandoutScope::guided(Lab::SHARDCTRLER, Some("4A")).expect("there is a part 4A");
+    for scope in [guided].into_iter().chain(Edition::ALL.map(HandoutScope::course)) {
+        workspace.write_handout(&scope);
+        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+    }
+}
+
 /// Writes, builds and checks one handout.
 fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     workspace.write_handout(scope);
@@ -132,11 +141,7 @@ fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     }
     workspace.compile(scope);
     let failed_run = results::run_tests_and_check_results(workspace, scope);
-    if FULLY_CHECKED.contains(&name) {
-        // This guided handout has the most labs. `journey` runs the same check on the blank labs.
-        if name == "4A" {
-            workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
-        }
+    if FULLY_CHECKED.contains(&name) || name == "blank-4B" && includes_repetitions() {
         commands::check_commands_on_failed_test(workspace, scope, &failed_run);
     }
     if name == "blank-2" {

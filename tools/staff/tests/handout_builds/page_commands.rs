@@ -3,10 +3,10 @@
 
 use std::{collections::BTreeMap, env, fs, process::Output};
 
-use protocol::course::Step;
+use protocol::course::{Edition, Step};
 use regex_lite::Regex;
 use staff::handout::{Handout, HandoutScope, Lab, Mention, mentions};
-use test_support::output_to_string;
+use test_support::{one_of_each_kind, output_to_string};
 
 use crate::workspace::Workspace;
 
@@ -34,7 +34,12 @@ pub(super) fn check_commands_on_pages(
     let describe = |(command, place): (&String, &String)| {
         Some(format!("{place}: {command}\n{}", refusal(workspace, command)?))
     };
-    let refused: Vec<String> = commands.iter().filter_map(describe).collect();
+    // A later edition's pages mostly repeat the commands, so there each target is one kind.
+    let words = if raft.lab().edition == Edition::default() { usize::MAX } else { 2 };
+    let commands = one_of_each_kind(&commands, |(command, _)| {
+        command.split(' ').take(words).collect::<Vec<_>>()
+    });
+    let refused: Vec<String> = commands.into_iter().filter_map(describe).collect();
     assert!(refused.is_empty(), "these commands do not work:\n{}", refused.join("\n"));
 }
 

@@ -21,7 +21,7 @@ use std::{
 
 use protocol::course::{self, Lab};
 use runner::build::query_cargo_directories;
-use test_support::{PlayPage, assert_contains_all, output_to_string};
+use test_support::{PlayPage, assert_contains_all, includes_repetitions, output_to_string};
 use xtask::copy::{COPIES_FOLDER, Replacement, copy_name};
 
 /// A lock on the folder that all tests patch. Sharing the folder means that only Raft and the
@@ -290,8 +290,15 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
 fn a_raft_with_only_the_documented_interface_passes() {
     let raft = Solution::named("minimal");
     assert_contains_all(&raft.assert_make_passes("figure2 SEED=1"), &[" 0 broken"]);
-    raft.assert_make_passes("test-3 SEED=1 ARGS=--extra");
-    raft.assert_make_passes("test-4 SEED=1");
+    // The build shows that a suite needs nothing else, and these tests use the whole interface.
+    let selections = if includes_repetitions() {
+        ["test-3 ARGS=--extra", "test-4"]
+    } else {
+        ["test-3B TEST=TestSnapshotRPC3B", "test-4B TEST=TestMissChange"]
+    };
+    for selection in selections {
+        raft.assert_make_passes(&format!("{selection} SEED=1"));
+    }
 }
 
 #[test]

@@ -28,8 +28,12 @@ pub(crate) fn assert_no_remarks(arguments: &str, output: &str) {
 /// Each run takes a new seed, so that CI keeps searching for false accusations.
 #[test]
 fn the_stack_passes_both_editions_with_random_habits() {
-    let parts = ["2", "3", "4", "kvsrv1", "lock1", "rsm1", "kvraft1", "shardkv1"];
-    for part in parts.into_iter().chain(includes_repetitions().then_some("raft1")) {
+    let mut parts = vec!["2", "3", "4", "kvsrv1", "lock1"];
+    // These labs try the habits of the same Raft again.
+    if includes_repetitions() {
+        parts.extend(["raft1", "rsm1", "kvraft1", "shardkv1"]);
+    }
+    for part in parts {
         // The course's `TestJoinLeave5B` allows two seconds for an election and six shard moves.
         let habits = if part == "shardkv1" { "random-except-slow-elections" } else { "random" };
         assert_stack_is_accepted(&format!("test-{part} HABITS={habits}"));

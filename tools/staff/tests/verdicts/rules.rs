@@ -10,7 +10,7 @@ use std::{collections::BTreeSet, env, fs, path::Path, process::Command, sync::Mu
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use protocol::course::{self, LABS, Lab, Step};
 use regex_lite::Regex;
-use test_support::{includes_repetitions, output_to_string};
+use test_support::{includes_repetitions, one_of_each_kind, output_to_string};
 
 use crate::{build_lab_program, classic_crates, mapreduce, patch_file, workspace};
 
@@ -101,7 +101,8 @@ fn trials_of(lab: &'static Lab, seed: u64) -> Vec<Trial> {
         if trials.last().is_none_or(|last| last.milestone != milestone) {
             trials.push(Trial { step, milestone, violation: None, seed });
         }
-        let violations = violations_of(lab, rule).into_iter().map(|name| Some((name, rule)));
+        let names = one_of_each_kind(violations_of(lab, rule), |_| rule.id);
+        let violations = names.into_iter().map(|name| Some((name, rule)));
         trials.extend(violations.map(|violation| Trial { step, milestone, violation, seed }));
     }
     trials
@@ -181,7 +182,7 @@ fn every_other_design_finishes_its_lab() {
     let is_selected = |lab: &&Lab| selected_rule().is_none_or(|name| name == lab.solution);
     let labs = LABS.iter().filter(|lab| course::lab_of_crate(lab.solution) == Some(lab));
     for lab in labs.filter(is_selected) {
-        let designs = switches(lab, "design", r#"[^"]+"#);
+        let designs = one_of_each_kind(switches(lab, "design", r#"[^"]+"#), |_| lab.name);
         let program = match (designs.is_empty(), lab.simulated) {
             (true, _) => continue,
             (false, true) => build_lab_program(classic_crates(), lab),
