@@ -9,6 +9,7 @@
 
 mod browser;
 mod command;
+mod executables;
 mod figure_8;
 mod processes;
 mod programs;
@@ -23,6 +24,7 @@ pub use command::{
     LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code,
     run_lab_expecting_refusal,
 };
+pub use executables::{copy_program, write_script};
 pub use figure_8::play_figure_8;
 pub use processes::{descendants, poll_until_some, wait_until_all_exit};
 pub use programs::{all_test_cases, build_programs_once, lab_program_path};

@@ -81,16 +81,10 @@ impl WatchProcess {
         fs::write(root.join("Cargo.toml"), "").expect("it can be written");
         fs::write(root.join("labrpc/Cargo.toml"), "").expect("it can be written");
         fs::write(root.join("raft/src/rules.rs"), state).expect("it can be written");
-        write_executable_script(&root.join("cargo"), MOCK_CARGO_SCRIPT);
-        write_executable_script(&root.join("bin/lab"), MOCK_LAB_SCRIPT);
+        test_support::write_script(root.join("cargo"), MOCK_CARGO_SCRIPT);
+        test_support::write_script(root.join("bin/lab"), MOCK_LAB_SCRIPT);
         let program = root.join("bin/lab-watch");
-        // Copy with `cp`. If this process opened the file for writing, children of other tests
-        // could inherit the descriptor, and the program could not be started (ETXTBSY).
-        let copied = Command::new("cp")
-            .arg(test_support::build_programs_once().join("lab-watch"))
-            .arg(&program)
-            .status();
-        assert!(copied.is_ok_and(|status| status.success()), "it can be copied");
+        test_support::copy_program(test_support::build_programs_once().join("lab-watch"), &program);
         let output = File::create(root.join("output")).expect("it can be written");
         let mut command = Command::new(program);
         command
@@ -152,12 +146,6 @@ impl WatchProcess {
         kill(process, Signal::SIGINT).expect("it is still alive");
         self.child.wait().expect("it ends").code()
     }
-}
-
-/// Writes an executable script.
-fn write_executable_script(file: &Path, text: &str) {
-    fs::write(file, text).expect("it can be written");
-    fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
 /// Returns the lines that report a run's result.

@@ -1,8 +1,7 @@
 //! Checks that the tests give the course's verdict. Shell scripts replace the lab's programs.
 
 use std::{
-    fs::{self, Permissions},
-    os::unix::fs::PermissionsExt,
+    fs,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -36,8 +35,11 @@ impl Run {
         for (name, script) in
             [("mrcoordinator", coordinator), ("mrworker", worker), ("mrsequential", WRITE_RESULT)]
         {
-            fs::write(path(name), format!("#!/bin/sh\n{script}\n")).unwrap();
-            fs::set_permissions(path(name), Permissions::from_mode(0o755)).unwrap();
+            // If this process opened the file, another test's child could keep it busy (ETXTBSY).
+            let write = r#"printf '#!/bin/sh\n%s\n' "$1" >"$2" && chmod 755 "$2""#;
+            let status =
+                Command::new("sh").args(["-c", write, "sh", script]).arg(path(name)).status();
+            assert!(status.unwrap().success());
         }
         let mut command = Command::new(path("suite"));
         command.args(["debug", test]).env("TMPDIR", folder.path()).env_remove("CORPUS");

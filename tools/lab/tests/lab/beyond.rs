@@ -1,8 +1,6 @@
 //! Tests for the quick extra tests that run after a part has passed. Their results are reported but
 //! do not count.
 
-use std::{fs, os::unix::fs::PermissionsExt};
-
 use protocol::{JsonLine, RUN_ARGUMENT, RunMessage};
 use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
@@ -63,8 +61,7 @@ fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, Stri
         "#!/bin/sh\n[ \"$1\" != {RUN_ARGUMENT} ] || printf %s '{heartbeat}' >&0\n'{}' \"$@\" | sed{edits}\n",
         real.display()
     );
-    fs::write(&suite, script).expect("it can be written");
-    fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
+    test_support::write_script(&suite, script);
     let lab = LabRunner::new();
     let mut command = lab.command(&["test", part, "--seed", "1"]);
     let output = command

@@ -4,12 +4,7 @@
 //! produce the symptoms of a bug.
 #![cfg(unix)]
 
-use std::{
-    fs::{self, Permissions},
-    os::unix::fs::PermissionsExt,
-    path::Path,
-    process::Command,
-};
+use std::{path::Path, process::Command};
 
 use test_support::{LabRunner, assert_contains_all, output_to_string};
 
@@ -29,8 +24,10 @@ fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
     build_lab_1_programs();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for program in ["mapreduce-suite", "mrsequential"] {
-        fs::copy(test_support::build_programs_once().join(program), folder.path().join(program))
-            .expect("it can be copied");
+        test_support::copy_program(
+            test_support::build_programs_once().join(program),
+            folder.path().join(program),
+        );
     }
     // The script writes its events to the journal file that `MR_JOURNAL` names.
     write_shell_script(
@@ -49,8 +46,7 @@ fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
 
 /// Writes an executable shell script.
 fn write_shell_script(file: &Path, lines: &str) {
-    fs::write(file, format!("#!/bin/sh\n{lines}\n")).expect("it can be written");
-    fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
+    test_support::write_script(file, format!("#!/bin/sh\n{lines}\n"));
 }
 
 /// A shell command that writes the journal's first event: a job with 8 map and 10 reduce tasks has

@@ -80,7 +80,7 @@ fn a_failure_exits_with_1_and_prints_its_location_and_replay_command() {
 fn an_installed_lab_executable_finds_the_tests_of_the_current_workspace() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let installed = folder.path().join("lab");
-    fs::copy(test_support::lab_program_path(), &installed).expect("a program can be copied");
+    test_support::copy_program(test_support::lab_program_path(), &installed);
     let mut lab = Command::new(&installed);
     lab.args(["test", "TestCarelessCode", "--seed", "7"]).current_dir(env!("CARGO_MANIFEST_DIR"));
     let target =
@@ -101,7 +101,7 @@ fn a_lab_executable_without_suites_does_not_exec_itself() {
     let target = tempfile::tempdir().expect("a folder can be made");
     let lab = target.path().join("debug/lab");
     fs::create_dir(target.path().join("debug")).expect("it can be made");
-    fs::copy(test_support::lab_program_path(), &lab).expect("a program can be copied");
+    test_support::copy_program(test_support::lab_program_path(), &lab);
     let mut hint = Command::new(&lab);
     hint.args(["hint", "TestBackup2B"]).current_dir(env!("CARGO_MANIFEST_DIR"));
     let output = hint.env("CARGO_TARGET_DIR", target.path()).output().expect("it can be started");

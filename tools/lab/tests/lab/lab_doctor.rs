@@ -4,8 +4,7 @@
 use std::{
     env,
     ffi::OsString,
-    fs::{self, Permissions},
-    os::unix::fs::PermissionsExt,
+    fs,
     path::{Path, PathBuf},
     process::{Command, Output},
 };
@@ -34,8 +33,7 @@ fn create_mock_program_folder(lab: &LabRunner, programs: &[(&str, &str)]) -> Pat
     fs::create_dir(&path).expect("it is not there yet");
     for (name, version) in programs {
         let program = path.join(name);
-        fs::write(&program, format!("#!/bin/sh\necho '{version}'\n")).expect("it can be written");
-        fs::set_permissions(&program, Permissions::from_mode(0o755)).expect("it is ours");
+        test_support::write_script(&program, format!("#!/bin/sh\necho '{version}'\n"));
     }
     path
 }

@@ -74,8 +74,7 @@ fn a_blocking_call_is_detected_without_the_proc_file_system() {
     let start = "mount -t tmpfs tmpfs /proc && exec \"$0\" \"$@\"";
     let script =
         format!("#!/bin/sh\nexec unshare --mount sh -c '{start}' '{}' \"$@\"\n", real.display());
-    fs::write(&suite, script).expect("it is ours");
-    fs::set_permissions(&suite, Permissions::from_mode(0o755)).expect("it is ours");
+    test_support::write_script(&suite, script);
     if !geteuid().is_root() {
         return test_support::skip("only root can hide /proc");
     }
@@ -151,8 +150,10 @@ impl UlimitFixture {
         let lab = LabRunner::new();
         let folder = lab.folder.path();
         for name in ["lab", "ground-suite"] {
-            fs::copy(test_support::build_programs_once().join(name), folder.join(name))
-                .expect("programs can be copied");
+            test_support::copy_program(
+                test_support::build_programs_once().join(name),
+                folder.join(name),
+            );
         }
         fs::set_permissions(folder, Permissions::from_mode(0o777)).expect("it is ours");
         let program = folder.join("lab");

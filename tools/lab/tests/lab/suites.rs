@@ -1,8 +1,7 @@
 //! `lab` finds its suites next to itself, or in the folder that `LAB_SUITES` names.
 
 use std::{
-    fs::{self, File, Permissions},
-    os::unix::fs::PermissionsExt,
+    fs::{self, File},
     path::Path,
     process::{Command, Output},
     time::{Duration, SystemTime},
@@ -18,8 +17,7 @@ fn temporary_folder() -> TempDir {
 
 /// Writes an executable shell script.
 fn write_shell_script(file: &Path, lines: &str) {
-    fs::write(file, format!("#!/bin/sh\n{lines}\n")).expect("it can be written");
-    fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
+    test_support::write_script(file, format!("#!/bin/sh\n{lines}\n"));
 }
 
 /// Runs `lab` with the suites in `folder`.
@@ -34,8 +32,7 @@ fn run_lab_with_suites_in(folder: &Path, arguments: &[&str]) -> Output {
 fn a_suite_that_is_older_than_its_source_causes_a_warning() {
     let folder = temporary_folder();
     let (program, source) = (folder.path().join("ground-suite"), folder.path().join("rules.rs"));
-    fs::copy(test_support::build_programs_once().join("ground-suite"), &program)
-        .expect("it can be copied");
+    test_support::copy_program(test_support::build_programs_once().join("ground-suite"), &program);
     File::create(&source)
         .and_then(|file| file.set_modified(SystemTime::now() + Duration::from_secs(60)))
         .expect("it can be dated");
@@ -58,11 +55,10 @@ fn a_suite_that_is_older_than_its_source_causes_a_warning() {
 #[test]
 fn an_invalid_suite_only_causes_a_note() {
     let folder = temporary_folder();
-    fs::copy(
+    test_support::copy_program(
         test_support::build_programs_once().join("ground-suite"),
         folder.path().join("ground-suite"),
-    )
-    .expect("it can be copied");
+    );
     write_shell_script(&folder.path().join("dead-suite"), "exit 7");
     write_shell_script(
         &folder.path().join("future-suite"),
@@ -82,7 +78,7 @@ fn an_invalid_suite_only_causes_a_note() {
 fn an_external_subcommand_reports_its_missing_program() {
     let folder = temporary_folder();
     let lab = folder.path().join("lab");
-    fs::copy(test_support::lab_program_path(), &lab).expect("it can be copied");
+    test_support::copy_program(test_support::lab_program_path(), &lab);
     let run = |arguments: &[&str]| {
         // Run outside the workspace, because inside it `lab` would find the programs that are built
         // there.

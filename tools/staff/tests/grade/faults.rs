@@ -2,8 +2,7 @@
 //! it too. It never lowers a score silently.
 
 use std::{
-    fs::{self, Permissions},
-    os::unix::fs::PermissionsExt,
+    fs,
     process::{Child, Command, Stdio},
     thread,
     time::Duration,
@@ -173,8 +172,7 @@ fn a_toolchain_that_cannot_start_in_the_sandbox_is_named() {
     fs::create_dir_all(toolchain.join("bin")).expect("a folder can be made");
     let script = format!("#!{}\necho '{}'\n", shell.display(), toolchain.display());
     for program in ["bin/cargo", "bin/rustc"].map(|name| toolchain.join(name)) {
-        fs::write(&program, &script).expect("a file can be written");
-        fs::set_permissions(&program, Permissions::from_mode(0o755)).expect("the test owns it");
+        test_support::write_script(&program, &script);
     }
     let cause = "rust/bin/cargo cannot be started in the sandbox";
     assert_ungraded(&rig, rig.command().env("PATH", toolchain.join("bin")), cause);

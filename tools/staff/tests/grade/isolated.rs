@@ -4,12 +4,7 @@
 //! Some cheats are graded twice, to show that they get full points when all servers share a
 //! process.
 
-use std::{
-    env,
-    fs::{self, Permissions},
-    os::unix::{fs::PermissionsExt, process::CommandExt},
-    process::Command,
-};
+use std::{env, os::unix::process::CommandExt, process::Command};
 
 use messages::fork::{ForkedProcessResources, serve_forks};
 use protocol::shell::quote_word;
@@ -288,8 +283,7 @@ fn honest_servers_pass_and_hostile_ones_fail_only_their_run() {
         let call = format!(
             "#!/bin/sh\n{FAKE_SERVER_SCRIPT_VARIABLE}={script} exec {program} --exact isolated::fake_server_program --nocapture\n"
         );
-        fs::write(&host, call).expect("a file can be written");
-        fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("the test owns it");
+        test_support::write_script(&host, call);
         let lab = test_support::LabRunner::new();
         let mut run = lab.command(&["test", "--runs=1", "--seed=1", "--", "TestInitialElection2A"]);
         run.env("LAB_HOSTS", hosts.path())

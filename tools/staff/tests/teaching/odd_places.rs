@@ -8,8 +8,8 @@
 use std::{
     env,
     ffi::OsString,
-    fs::{self, Permissions},
-    os::unix::fs::{PermissionsExt, symlink},
+    fs,
+    os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -70,8 +70,7 @@ impl Workspace {
         fs::create_dir(workspace.root().join("target")).expect("it can be made");
         symlink(drivers, workspace.root().join("target/xtask")).expect("a link can be made");
         let cargo = workspace.path("bin/cargo");
-        fs::write(&cargo, FAKE_CARGO_SCRIPT).expect("it can be written");
-        fs::set_permissions(&cargo, Permissions::from_mode(0o755)).expect("the test owns it");
+        test_support::write_script(&cargo, FAKE_CARGO_SCRIPT);
         workspace
     }
 
@@ -241,8 +240,7 @@ fn a_missing_file_is_reported_before_the_build() {
         );
     }
     let etcd = workspace.path("bin/etcd");
-    fs::write(&etcd, "#!/bin/sh\nexit 127\n").expect("it can be written");
-    fs::set_permissions(&etcd, Permissions::from_mode(0o755)).expect("the test owns it");
+    test_support::write_script(&etcd, "#!/bin/sh\nexit 127\n");
     assert_contains_all(&workspace.run(2, "make bench-cluster"), &["etcd is missing"]);
     assert!(!workspace.root().join("target/debug").exists());
 }
