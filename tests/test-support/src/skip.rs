@@ -22,7 +22,8 @@ pub fn includes_repetitions() -> bool {
     std::env::var_os("LAB_TEST_ONCE").is_none()
 }
 
-/// Returns the first of `cases` of each `kind`, or all of them if [`includes_repetitions`] holds.
+/// Groups `cases` by the key that `kind` returns, and keeps the first case of each group. Keeps
+/// every case if [`includes_repetitions`] is true.
 pub fn one_of_each_kind<T, K: Ord>(
     cases: impl IntoIterator<Item = T>,
     kind: impl Fn(&T) -> K,

@@ -35,7 +35,8 @@ impl Run {
         for (name, script) in
             [("mrcoordinator", coordinator), ("mrworker", worker), ("mrsequential", WRITE_RESULT)]
         {
-            // If this process opened the file, another test's child could keep it busy (ETXTBSY).
+            // A shell writes the script. If we opened it, a process that another test starts could
+            // inherit the descriptor, and executing the script would fail with `ETXTBSY`.
             let write = r#"printf '#!/bin/sh\n%s\n' "$1" >"$2" && chmod 755 "$2""#;
             let status =
                 Command::new("sh").args(["-c", write, "sh", script]).arg(path(name)).status();

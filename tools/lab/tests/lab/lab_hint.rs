@@ -134,8 +134,8 @@ fn every_extra_test_has_a_hint() {
     for case in cases.iter().filter(|case| {
         matches!(case.kind, TestKind::Threaded | TestKind::Extra | TestKind::Scenario)
     }) {
-        // The listing already shows most goals. Ask for the other tests, for each name that could
-        // select the wrong test, and for one test of each part.
+        // Starting `lab hint` for every test is slow. Skip a test whose goal is in `listing`,
+        // unless it is the first of its part or its name could also select another test.
         let is_listed = listing.contains(&format!("\n  {}\n     Goal: ", case.name));
         let is_unique = cases.iter().filter(|other| other.name.contains(case.name)).count() == 1;
         if !asked_parts.insert(case.part) && is_listed && is_unique {

@@ -44,8 +44,8 @@ use test_support::includes_repetitions;
 
 use workspace::Workspace;
 
-/// One handout of each kind, in which all commands are tried. In the others, only the lab's tests
-/// are built and run.
+/// One handout of each kind, in which all commands are tried. Unless `LAB_TEST_ONCE` is set, they
+/// are also tried in `blank-4B`. In the others, only the lab's tests are built and run.
 const FULLY_CHECKED: [&str; 3] = ["1", "blank-2", "4A"];
 
 /// The handouts whose blank labs the journeys test. They are only type-checked, to show that they
@@ -79,7 +79,7 @@ fn whole_course(edition: Edition) -> Check {
 
 #[test]
 fn the_first_edition_can_be_solved_and_every_kind_of_course_builds() {
-    // All type checks of the framework share this folder, so cargo can reuse its work.
+    // These checks share one build folder, so that `cargo check` can reuse its earlier results.
     let checks = vec![
         whole_course(Edition::ALL[0]),
         check("all-targets", check_all_targets),

@@ -34,7 +34,8 @@ pub(super) fn check_commands_on_pages(
     let describe = |(command, place): (&String, &String)| {
         Some(format!("{place}: {command}\n{}", refusal(workspace, command)?))
     };
-    // A later edition's pages mostly repeat the commands, so there each target is one kind.
+    // A later edition's pages mostly repeat the first edition's commands. So group its commands by
+    // their first two words, such as `make hint`.
     let words = if raft.lab().edition == Edition::default() { usize::MAX } else { 2 };
     let commands = one_of_each_kind(&commands, |(command, _)| {
         command.split(' ').take(words).collect::<Vec<_>>()

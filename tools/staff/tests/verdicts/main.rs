@@ -290,7 +290,7 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
 fn a_raft_with_only_the_documented_interface_passes() {
     let raft = Solution::named("minimal");
     assert_contains_all(&raft.assert_make_passes("figure2 SEED=1"), &[" 0 broken"]);
-    // The build shows that a suite needs nothing else, and these tests use the whole interface.
+    // Even one test compiles its whole suite, which fails if the suite calls an undocumented method.
     let selections = if includes_repetitions() {
         ["test-3 ARGS=--extra", "test-4"]
     } else {

@@ -29,7 +29,7 @@ pub(crate) fn assert_no_remarks(arguments: &str, output: &str) {
 #[test]
 fn the_stack_passes_both_editions_with_random_habits() {
     let mut parts = vec!["2", "3", "4", "kvsrv1", "lock1"];
-    // These labs try the habits of the same Raft again.
+    // `HABITS` changes only Raft, which Labs 2 to 4 of 2022 already run with random habits.
     if includes_repetitions() {
         parts.extend(["raft1", "rsm1", "kvraft1", "shardkv1"]);
     }
