@@ -6,6 +6,7 @@
 //! | file | protects |
 //! | --- | --- |
 //! | `tests/interfaces` | programs written against our crates |
+//! | `tests/harnesses` | tests written with the harnesses of the suites |
 //! | `tests/manifests.rs` | solutions written from a blank handout |
 //! | `tests/commands.rs`, `data/commands.txt` | scripts that call `make`, `lab` and `cargo package` |
 //!
