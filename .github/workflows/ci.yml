@@ -16,14 +16,15 @@ jobs:
       matrix:
         include:
           - { name: new-user, checks: new-user }
-          - { name: lint, checks: verify apple check-compat }
-          - { name: tests, checks: test-tools check-explore }
-          - { name: grading, checks: check-grade check-zoo }
-          - { name: servers, checks: test-cluster check-disks }
+          - { name: tests, checks: verify test-tools }
+          - { name: grading, checks: check-grade }
+          - { name: servers, checks: test-cluster }
           - { name: handouts, checks: check-handout }
           - { name: solutions, checks: test-fixtures }
           - { name: slow-handouts, checks: slow check-handout }
-          - { name: slow-others, checks: slow test-fixtures check-disks new-user apple }
+          - { name: slow-solutions, checks: slow test-fixtures }
+          - { name: slow-faults, checks: slow check-disks check-zoo check-explore }
+          - { name: slow-platforms, checks: slow new-user apple check-compat }
     env:
       # Ubuntu does not let the runner's chromium start its sandbox.
       CHROMIUM: google-chrome

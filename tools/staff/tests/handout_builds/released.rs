@@ -59,13 +59,12 @@ fn has_white_box_tests(release: Release, lab: Lab) -> bool {
     release.is_at_least(if lab == Lab::MAPREDUCE { "1494174" } else { "c895a2b" })
 }
 
-/// Returns those of `all` releases whose solutions in this style are checked. A guided solution
-/// uses the private names of its own release, so each counts. A blank one has only the public
-/// interface, so the releases between the oldest and the newest are repetitions.
-fn releases_to_check(all: impl Iterator<Item = Release>, style: HandoutStyle) -> Vec<Release> {
+/// Returns those of `all` releases whose solutions are checked. If `LAB_TEST_ONCE` is set, these are
+/// only the oldest and the newest, so that a new release does not lengthen `.ci/run`.
+fn releases_to_check(all: impl Iterator<Item = Release>) -> Vec<Release> {
     let all: Vec<Release> = all.collect();
     match all[..] {
-        [oldest, .., newest] if style == HandoutStyle::Blank && !includes_repetitions() => {
+        [oldest, .., newest] if !includes_repetitions() => {
             vec![oldest, newest]
         }
         _ => all,
@@ -77,7 +76,7 @@ fn releases_to_check(all: impl Iterator<Item = Release>, style: HandoutStyle) ->
 pub(super) fn check_earlier_releases(workspace: &Workspace) {
     let (arguments, mut blank_submissions) = (check_arguments(&LABS), Vec::new());
     for style in [HandoutStyle::Guided, HandoutStyle::Blank] {
-        for release in releases_to_check(releases(), style) {
+        for release in releases_to_check(releases()) {
             let name = format!("{} {style:?}", release.commit);
             let submission = create_submission(release, &workspace.reference, &LABS, style);
             let prepared = grading::prepare(submission.path(), &workspace.reference);
@@ -106,7 +105,7 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
         check_as_replacement(workspace, &name, &submission.path().join("raft"));
     }
     let with_2026 = releases().filter(|release| release.is_at_least(FIRST_WITH_2026));
-    for release in releases_to_check(with_2026, HandoutStyle::Blank) {
+    for release in releases_to_check(with_2026) {
         check_labs_of_2026(workspace, release);
     }
 }

@@ -92,7 +92,8 @@ impl Trial {
     }
 }
 
-/// Returns the trials of a lab: each milestone on correct code, and each violation of its rules.
+/// Returns the trials of a lab: each milestone on correct code and, unless `LAB_TEST_ONCE` is set,
+/// each violation of its rules.
 fn trials_of(lab: &'static Lab, seed: u64) -> Vec<Trial> {
     let mut trials: Vec<Trial> = Vec::new();
     let is_selected =
@@ -101,9 +102,10 @@ fn trials_of(lab: &'static Lab, seed: u64) -> Vec<Trial> {
         if trials.last().is_none_or(|last| last.milestone != milestone) {
             trials.push(Trial { step, milestone, violation: None, seed });
         }
-        let names = one_of_each_kind(violations_of(lab, rule), |_| rule.id);
-        let violations = names.into_iter().map(|name| Some((name, rule)));
-        trials.extend(violations.map(|violation| Trial { step, milestone, violation, seed }));
+        if includes_repetitions() {
+            let violations = violations_of(lab, rule).into_iter().map(|name| Some((name, rule)));
+            trials.extend(violations.map(|violation| Trial { step, milestone, violation, seed }));
+        }
     }
     trials
 }
