@@ -33,10 +33,14 @@ const OLD_MAPREDUCE_SERVER_MODULES: [&str; 13] = [
     "workplace",
 ];
 
-/// The folders of crates that contain no solution. They are never hidden, because Cargo would
+/// Returns the folders of crates that contain no solution. They are never hidden, because Cargo would
 /// compile them again whenever another lab is graded.
-const FOLDERS_WITHOUT_SOLUTIONS: [&str; 4] =
-    ["support/", "tests/framework/", "tests/isolation/", "tests/suites/raft-tests"];
+fn folders_without_solutions() -> impl Iterator<Item = &'static str> {
+    let tests = Lab::ALL.map(|lab| lab.course_table_entry().separate_tests_folder);
+    ["support/", "tests/framework/", "tests/isolation/"]
+        .into_iter()
+        .chain(tests.into_iter().flatten())
+}
 
 /// Overlays a submission on the workspace. The files that students write in `labs` come from
 /// `submitted`, and all others from `pristine`.
@@ -143,7 +147,7 @@ fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::R
     let mut hidden = workspace_members(files)?;
     hidden.retain(|member| {
         !needed.contains(&member.as_str())
-            && !FOLDERS_WITHOUT_SOLUTIONS.iter().any(|folder| member.starts_with(folder))
+            && !folders_without_solutions().any(|folder| member.starts_with(folder))
     });
     for (path, text) in files.iter_mut() {
         let is_hidden = hidden.iter().any(|member| path.starts_with(member));

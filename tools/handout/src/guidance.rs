@@ -39,17 +39,9 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) {
         let released = steps.take_while(|step| scope.has_guidance_for_step(step)).count();
         let table = Path::new(MILESTONES_FOLDER).join(format!("{}.rs", lab.solution_crate_name()));
         edit_texts(files, |path| path == table, |_, text| last_milestones_only(text, released));
-        let suite = Path::new(lab.course_table_entry().tests_folder());
-        edit_crate(files, suite, |path, text| {
-            let text = &*without_remedies(text);
-            // The modules in subfolders are extra tests and their helpers.
-            let is_extra = path.iter().count() > 2 || EXTRA_TEST_ROW.is_match(text);
-            if is_extra && !text.contains("\" Official ") {
-                without_explanations(text)
-            } else {
-                text.to_owned()
-            }
-        });
+        for folder in lab.course_table_entry().folders_with_tests() {
+            edit_crate(files, Path::new(folder), test_source_without_guidance);
+        }
     }
     let is_hints = |path: &Path| path.parent().is_some_and(|it| it.ends_with(HINTS_FOLDER));
     edit_texts(files, is_hints, |_, text| first_hint_levels_only(text, scope));
@@ -64,6 +56,18 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) {
             without_explanations(text)
         }
     });
+}
+
+/// Removes the guidance from the source file of tests at `path` in its crate.
+fn test_source_without_guidance(path: &Path, text: &str) -> String {
+    let text = &*without_remedies(text);
+    // The modules in subfolders are extra tests and their helpers.
+    let is_extra = path.iter().count() > 2 || EXTRA_TEST_ROW.is_match(text);
+    if is_extra && !text.contains("\" Official ") {
+        without_explanations(text)
+    } else {
+        text.to_owned()
+    }
 }
 
 /// Removes the example files of the patterns that their page omits.
@@ -81,7 +85,8 @@ fn remove_patterns(files: &mut Files, scope: &HandoutScope) {
 /// Removes the answer to each question of `lab scenario`, unless a lab with guidance has its test.
 fn remove_answers_of_scenarios(files: &mut Files, scope: &HandoutScope) {
     let guided = scope.labs().filter(|lab| scope.has_guidance(*lab));
-    let suites: Vec<&str> = guided.map(|lab| lab.course_table_entry().tests_folder()).collect();
+    let suites: Vec<&str> =
+        guided.flat_map(|lab| lab.course_table_entry().folders_with_tests()).collect();
     let sources = files.iter().filter(|(path, _)| suites.iter().any(|it| path.starts_with(it)));
     let tests: String = sources.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
     let entry = regex(r#"(test: ("\w+"),\n.*\n +answer: )".*""#);

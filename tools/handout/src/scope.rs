@@ -284,8 +284,7 @@ impl HandoutScope {
         let solved = self.lab.prerequisites().filter(|_| !self.is_course);
         let used = solved.flat_map(Lab::labs_used_by_reference);
         let solutions = labs().chain(used).map(Lab::folder);
-        let suites =
-            labs().map(Lab::course_table_entry).flat_map(|it| [it.suite_folder, it.tests_folder()]);
+        let suites = labs().map(Lab::course_table_entry).flat_map(course::Lab::folders_with_tests);
         let support = SUPPORT_CRATES.iter().filter(|(_, needed_by)| {
             needed_by.is_empty() || labs().any(|lab| needed_by.contains(&lab.name()))
         });

@@ -30,13 +30,17 @@ const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/muta
 /// The name and folder of the empty crate whose version identifies a copy.
 const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The
-/// labs do too. Other crates, such as the handout generator, read files of their own workspace.
-const FRAMEWORK_CRATE_FOLDERS: [&str; 13] = [
+/// labs and their separate tests do too. Other crates, such as the handout generator, read files of their own workspace.
+const FRAMEWORK_CRATE_FOLDERS: [&str; 18] = [
     "labgob",
     "labrpc",
     "support",
     "tests/framework",
-    "tests/suites/raft-tests",
+    "tests/isolation/host",
+    "tests/isolation/messages",
+    "tests/isolation/proxy",
+    "tests/suites/ground-suite",
+    "tools/check",
     "tools/course",
     "tools/lab",
     "tools/milestones",
@@ -44,6 +48,7 @@ const FRAMEWORK_CRATE_FOLDERS: [&str; 13] = [
     "tools/progress",
     "tools/runner",
     "tools/search",
+    "tools/watch",
     "tools/xtask",
 ];
 
@@ -235,7 +240,10 @@ impl WorkspaceCopy {
 pub fn is_framework_crate(folder: &Path) -> bool {
     let is_listed =
         |folder: &Path| FRAMEWORK_CRATE_FOLDERS.iter().any(|listed| folder == Path::new(listed));
-    is_listed(folder) || folder.parent().is_some_and(is_listed)
+    let mut tests = course::LABS.iter().filter_map(|lab| lab.separate_tests_folder);
+    is_listed(folder)
+        || folder.parent().is_some_and(is_listed)
+        || tests.any(|tests| folder == Path::new(tests))
 }
 
 /// Returns the files of the empty crate whose version identifies a copy.

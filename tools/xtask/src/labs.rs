@@ -65,7 +65,8 @@ pub fn needed_for_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
     };
     let mut labs: Vec<_> = present().filter(is_selected).collect();
     if labs.is_empty() && pattern.starts_with("Test") {
-        labs.extend(present().filter(|lab| defines_test(&root.join(lab.tests_folder()), pattern)));
+        let has_test = |folder| defines_test(&root.join(folder), pattern);
+        labs.extend(present().filter(|lab| lab.folders_with_tests().any(has_test)));
     }
     if labs.is_empty() { present().collect() } else { labs }
 }

@@ -1,7 +1,4 @@
-//! Hides the state of a solution's call from the test that awaits it.
-//!
-//! The compiler generates the code of a test again whenever a type inside that test's future
-//! changes. Without a box, every edit of a clerk's method would recompile the whole suite.
+//! Hides the type of a solution's call, so that a test can await it without depending on the lab.
 
 use std::pin::Pin;
 

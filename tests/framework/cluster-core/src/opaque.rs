@@ -1,8 +1,8 @@
-//! Hides a solution's types from the tests that hold them.
+//! Hides a solution's types from the code that holds them.
 //!
-//! The compiler checks and generates code for each test again whenever a type inside that test's
-//! future changes. Every test holds the harness, so without this wrapper a new field in a server
-//! or a clerk would recompile the whole suite.
+//! The compiler checks and generates code for a test again whenever a type inside that test's
+//! future changes. Without this wrapper, a new field in a server or a clerk would recompile every
+//! test that names the solution's types, such as a learner's own.
 
 use std::{
     any::Any,

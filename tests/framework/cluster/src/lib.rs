@@ -4,17 +4,20 @@
 //! that names the solution's types, and so is compiled again after every edit of Raft:
 //!
 //! * [`ServerControls`] are the functions through which a [`Cluster`] kills and queries a server.
+//! * [`link_server`] hides the type of a service's server from that service's tests.
 //! * [`views`] has the optional methods that a solution may offer beyond the course's interface.
 //! * `signatures` turns a wrong signature into one error.
 
 #![warn(clippy::disallowed_methods)]
 
 mod controls;
+mod service;
 mod signatures;
 pub mod views;
 
 pub use cluster_core::*;
 pub use controls::ServerControls;
+pub use service::link_server;
 
 /// The name of earlier releases.
 #[doc(hidden)]

@@ -29,6 +29,6 @@ fn kill(raft: &Raft) {
     Raft::kill(raft);
 }
 
-fn service(raft: &Raft) -> Service {
+pub(crate) fn service(raft: &Raft) -> Service {
     Raft::service(raft)
 }

@@ -1,54 +1,41 @@
-//! Lab 3: harness, the 23 official tests, extra tests, and scenarios.
+//! Connects the tests of Lab 3 to the crate `kvraft`.
 //!
-//! To write your own test, use these items. The page *A test of your own* has an example.
+//! The tests and their harness are in the crate `kvraft-tests`, which depends on no lab. An edit of
+//! the solution therefore recompiles only this crate. [`interface`] has the methods that the tests
+//! require, and `inside` has the tests that depend on the reference solution's design.
 //!
-//! * [`Config`] is the harness. It starts, crashes and partitions the servers of the key/value
-//!   service. [`Harness`] does the same for any other service on Raft that implements
-//!   [`interface::Server`].
-//! * [`Client`] is a clerk whose calls the tests can record: `get`, `put`, `append` and `check`.
-//! * [`GenericTest`] is the body of most official tests. Clients work while the configured faults
-//!   happen.
-//! * [`text_to_append`] builds the text that clients append, and [`check_appends`] checks that all
-//!   of it is present.
-//!
-//! This crate must not depend on how Raft or the service is built. Everything that it needs from a
-//! solution is in [`interface`]. Start reading at `generic.rs`, the body of most tests.
+//! To write your own test, use [`Config`], [`Client`] and [`GenericTest`]. [`Harness`] runs any
+//! other service that implements [`interface::Server`]. The page *A test of your own* has examples.
 
 #![warn(clippy::disallowed_methods)]
 
-mod bounded;
-mod client;
-mod compat;
-mod config;
-mod extra;
-mod fixtures;
-mod fixtures_slow;
 mod generic;
 mod inside;
 pub mod interface;
-mod part_3a;
-mod part_3b;
-mod play;
+mod solution;
 
-pub use client::{Client, check_appends, text_to_append};
 #[doc(hidden)]
-pub use compat::*;
-pub use config::{Config, Harness};
-pub use generic::{ELECTION_TIMEOUT, GenericTest};
+#[allow(deprecated, reason = "this is the name of earlier releases")]
+pub use generic::Generic;
+pub use generic::GenericTest;
+#[doc(hidden)]
+pub use kvraft_tests::element;
+pub use kvraft_tests::{ELECTION_TIMEOUT, check_appends, text_to_append};
+pub use solution::LinkedSolution;
 
-use simulator::Case;
+use kvraft::KvServer;
+
+/// The harness of one test, with a group of servers of type `S`.
+pub type Harness<S> = kvraft_tests::Harness<LinkedSolution<S>>;
+
+/// The harness of the key/value service. The name is the course's.
+pub type Config = Harness<KvServer>;
+
+/// A clerk whose calls a test can record. Its method `inner_clerk` returns the solution's own type.
+pub type Client = kvraft_tests::Client<LinkedSolution<KvServer>>;
 
 /// The tests of Lab 3, in the course's order.
-pub fn cases() -> Vec<Case> {
-    let official = [part_3a::CASES, part_3b::CASES].concat();
-    let ours = [&extra::cases(), bounded::CASES, play::CASES].concat();
-    [
-        &official,
-        &ours,
-        inside::REDIS_CLIENT_CASES,
-        &inside::cases(),
-        fixtures::CASES,
-        fixtures_slow::CASES,
-    ]
-    .concat()
+pub fn cases() -> Vec<simulator::Case> {
+    solution::register();
+    [&kvraft_tests::cases(), inside::REDIS_CLIENT_CASES, &inside::cases()].concat()
 }

@@ -1,15 +1,16 @@
-//! A group of servers on Raft, and the ways in which a test starts, crashes and partitions them.
+//! The tests' group with the labs' own types, for tests of your own.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use cluster::{Cluster, ServerControls};
-use kvsrv1_suite::Tester;
+use kvraft1::KvServer;
+use kvraft1_tests::StartArgs;
+use kvsrv1::KvClerk;
+use kvsrv1_suite::{Client, Endpoints, Tester, UncertainPut};
 use labrpc::End;
-use linearizability::AnnotationKind;
 use raft::{Persister, RaftEnd, ServerId};
 
-/// How long the course's tester takes to start the process of a server.
-const PROCESS_START_DURATION: Duration = Duration::from_millis(100);
+use crate::interface;
 
 /// A server that a [`Group`] can run.
 pub trait Server: Clone + Send + Sync + 'static {
@@ -24,149 +25,126 @@ pub trait Server: Clone + Send + Sync + 'static {
     ) -> (Self, ServerControls);
 }
 
+impl Server for KvServer {
+    fn boot(
+        _: u64,
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> (Self, ServerControls) {
+        let handle = interface::start_server(peers, me, persister, maxraftstate);
+        let (server, services) = (handle.downcast::<Self>().clone(), handle.services());
+        let controls = ServerControls::new(server.raft(), services, handle.controls().kill);
+        (server, controls)
+    }
+}
+
 /// A numbered group of servers. Server `i` of group `g` is named `server-g-i`.
 pub struct Group<S> {
     /// The servers, their storage, and the links between them.
     pub cluster: Cluster<S>,
-    pub(crate) tester: Tester,
-    gid: u64,
-    maxraftstate: Option<usize>,
+    inner: Arc<kvraft1_tests::Group<S>>,
 }
 
 impl<S: Server> Group<S> {
     /// Creates a group whose servers have empty storage and are not running yet.
     pub fn new(tester: &Tester, gid: u64, size: usize, maxraftstate: Option<usize>) -> Arc<Self> {
-        let prefix = format!("server-{gid}-");
-        let cluster = Cluster::with_name_prefix(tester.sim(), tester.net().clone(), &prefix, size);
-        Group { cluster, tester: tester.clone(), gid, maxraftstate }.with_restart_callback()
-    }
-
-    /// Creates and starts group 0, the only group of a test in Lab 4.
-    pub(crate) fn start_single_group(
-        tester: &Tester,
-        size: usize,
-        maxraftstate: Option<usize>,
-    ) -> Arc<Self> {
-        let group = Group::new(tester, 0, size, maxraftstate);
-        let weak = Arc::downgrade(&group);
-        let report = move || {
-            weak.upgrade().map_or_else(Vec::new, |group| group.cluster.server_status_lines())
+        let boot = |args: StartArgs| {
+            let peers = args.peers.iter().map(End::client).collect();
+            let (server, controls) =
+                S::boot(args.gid, peers, args.me, args.persister, args.maxraftstate);
+            (server, controls.into())
         };
-        tester.sim().set_server_state_reporter(report);
-        (0..size).for_each(|i| group.start_server(i));
-        group.connect_all();
-        group
+        Self::around(kvraft1_tests::Group::new(&tester.to_tester(), boot, gid, size, maxraftstate))
     }
 
-    /// Shuts this group down for good, and returns a new group with the same names and empty
-    /// storage.
+    fn around(inner: Arc<kvraft1_tests::Group<S>>) -> Arc<Self> {
+        Arc::new(Self { cluster: inner.cluster.clone(), inner })
+    }
+
+    /// Calls [`kvraft1_tests::Group::replace_with_empty_group`].
     pub fn replace_with_empty_group(&self) -> Arc<Self> {
-        let (cluster, tester) = (self.cluster.replace_with_empty_group(), self.tester.clone());
-        Group { cluster, tester, gid: self.gid, maxraftstate: self.maxraftstate }
-            .with_restart_callback()
+        Self::around(self.inner.replace_with_empty_group())
     }
 
-    /// Registers the callback that restarts a server after a fault schedule has crashed it.
-    fn with_restart_callback(self) -> Arc<Self> {
-        let group = Arc::new(self);
-        let weak = Arc::downgrade(&group);
-        group.cluster.set_restart_function(move |i| {
-            if let Some(group) = weak.upgrade() {
-                group.start_server(i);
-                group.cluster.connect(i);
-            }
-        });
-        group
-    }
-
-    /// Returns the numbers of all servers.
+    /// Calls [`kvraft1_tests::Group::server_ids`].
     pub fn server_ids(&self) -> Vec<usize> {
-        (0..self.cluster.len()).collect()
+        self.inner.server_ids()
     }
 
-    /// Returns the network names of all servers, in order.
+    /// Calls [`kvraft1_tests::Group::names`].
     pub fn names(&self) -> Vec<String> {
-        (0..self.cluster.len()).map(|i| self.cluster.name(i)).collect()
+        self.inner.names()
     }
 
-    /// Starts server `i` from its storage, without connecting it to the others. Does nothing if it
-    /// is running.
+    /// Calls [`kvraft1_tests::Group::start_server`].
     pub fn start_server(&self, i: usize) {
-        let Group { cluster, gid, maxraftstate, .. } = self;
-        if cluster.is_alive(i) {
-            return;
-        }
-        let peers = cluster.create_server_endpoints(i).iter().map(End::client).collect();
-        let persister = cluster.prepare_persister_for_start(i);
-        let (server, controls) =
-            cluster.on_behalf_of(i, || S::boot(*gid, peers, i, persister, *maxraftstate));
-        cluster.install_server(i, server, controls);
-        self.tester
-            .history()
-            .add_annotation(AnnotationKind::Restart, format!("{} starts", cluster.name(i)));
+        self.inner.start_server(i);
     }
 
-    /// Starts all servers from their storage, one after the other, and then connects them.
+    /// Calls [`kvraft1_tests::Group::start_all`].
     pub async fn start_all(&self) {
-        for i in self.server_ids() {
-            tokio::time::sleep(PROCESS_START_DURATION).await;
-            self.start_server(i);
-        }
-        self.connect_all();
+        self.inner.start_all().await;
     }
 
-    /// Crashes server `i`, if it is running. Its storage survives.
+    /// Calls [`kvraft1_tests::Group::shutdown_server`].
     pub fn shutdown_server(&self, i: usize) {
-        if self.cluster.is_alive(i) {
-            let note = format!("{} crashes", self.cluster.name(i));
-            self.tester.history().add_annotation(AnnotationKind::Crash, note);
-            self.cluster.crash(i);
-        }
+        self.inner.shutdown_server(i);
     }
 
-    /// Crashes all servers.
+    /// Calls [`kvraft1_tests::Group::shutdown`].
     pub fn shutdown(&self) {
-        (0..self.cluster.len()).for_each(|i| self.shutdown_server(i));
+        self.inner.shutdown();
     }
 
-    /// Connects all servers to each other.
+    /// Calls [`kvraft1_tests::Group::connect_all`].
     pub fn connect_all(&self) {
-        self.tester.history().end_partition();
-        self.cluster.connect_all();
+        self.inner.connect_all();
     }
 
-    /// Cuts the links between two sets of servers, and restores the links within each set. Clients
-    /// are not affected.
-    pub(crate) fn partition(&self, one: &[usize], other: &[usize]) {
-        self.tester.history().end_partition();
-        self.tester
-            .history()
-            .add_annotation(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
-        self.cluster.partition(one, other);
-    }
-
-    /// Partitions the servers so that `leader` is in the minority. Returns the majority and the
-    /// minority.
-    pub(crate) fn put_leader_in_minority(&self, leader: usize) -> (Vec<usize>, Vec<usize>) {
-        let mut majority: Vec<usize> = (0..self.cluster.len()).filter(|&i| i != leader).collect();
-        let mut minority = majority.split_off(self.cluster.len() / 2 + 1);
-        minority.push(leader);
-        self.partition(&majority, &minority);
-        (majority, minority)
-    }
-
-    /// Returns the size of the largest saved Raft state, in bytes.
+    /// Calls [`kvraft1_tests::Group::largest_raft_state_bytes`].
     pub fn largest_raft_state_bytes(&self) -> usize {
-        self.cluster.persisters().iter().map(Persister::raft_state_size).max().unwrap_or(0)
+        self.inner.largest_raft_state_bytes()
     }
 
-    /// Returns whether server `i` has saved a snapshot.
-    pub(crate) fn has_snapshot(&self, i: usize) -> bool {
-        self.cluster.persister(i).is_some_and(|persister| persister.snapshot_size() > 0)
-    }
-
-    /// Returns the size of the largest saved snapshot, in bytes.
+    /// Calls [`kvraft1_tests::Group::snapshot_size`].
     pub fn snapshot_size(&self) -> usize {
-        self.cluster.persisters().iter().map(Persister::snapshot_size).max().unwrap_or(0)
+        self.inner.snapshot_size()
+    }
+
+    /// Calls [`kvraft1_tests::Group::route_to_leader`].
+    pub async fn route_to_leader(&self, client: &Endpoints) {
+        self.inner.route_to_leader(client).await;
+    }
+
+    /// Calls [`kvraft1_tests::Group::check_slow_calls`].
+    pub async fn check_slow_calls<C: KvClerk>(
+        &self,
+        create_client: impl Fn() -> Client<C> + Sync,
+        uncertain: UncertainPut,
+    ) {
+        self.inner.check_slow_calls(|| create_client().into_tests_client(), uncertain).await;
+    }
+
+    /// Calls [`kvraft1_tests::Group::check_clerk_survives_leader`].
+    pub async fn check_clerk_survives_leader(&self, client: &mut Client<impl KvClerk>) {
+        self.inner.check_clerk_survives_leader(&mut client.as_tests_client()).await;
+    }
+
+    /// Calls [`kvraft1_tests::Group::check_put_at_deposed_leader`].
+    pub async fn check_put_at_deposed_leader(&self, client: &mut Client<impl KvClerk>) {
+        self.inner.check_put_at_deposed_leader(&mut client.as_tests_client()).await;
+    }
+
+    /// Calls [`kvraft1_tests::Group::check_reported_leader`].
+    pub async fn check_reported_leader<C: KvClerk>(
+        &self,
+        client: &mut Client<C>,
+        reported: impl Fn(&C) -> Option<usize>,
+    ) {
+        self.inner
+            .check_reported_leader(&mut client.as_tests_client(), |clerk| reported(clerk.0))
+            .await;
     }
 }

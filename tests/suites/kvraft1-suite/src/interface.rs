@@ -1,62 +1,76 @@
 //! Calls each method of the solution in one place, so that a wrong signature gets one error, which
 //! shows that method. The lab's page describes the methods.
 
-use cluster::ServerControls;
-use kvraft1::{Clerk, KvServer, rsm::Rsm};
-use kvsrv1_suite::{OpaqueCall, opaque_call};
-use labrpc::End;
-use raft::{Persister, Raft, RaftEnd, ServerId};
+#![allow(
+    clippy::redundant_closure_for_method_calls,
+    reason = "a closure accepts every receiver that a solution's method may have"
+)]
 
-use crate::{Counter, Server, counter::Command};
+use cluster::{ServerHandle, link_server};
+use kvraft1::{
+    Clerk, KvServer,
+    rsm::{Rsm, StateMachine},
+};
+use kvraft1_tests::Command;
+use kvsrv1_suite::link_clerk;
+use kvsrv1_tests::{OpaqueCall, api, opaque_call};
+use labgob::{DecodeError, Decoder};
+use labrpc::{End, Server};
+use raft::{Persister, RaftEnd, ServerId};
 
-/// The solution's `Rsm`, with a counter as its state machine.
-#[derive(Clone)]
-pub(crate) struct CounterRsm(Rsm<Counter>);
+/// The state machine of the tests of `rsm`.
+#[derive(Default)]
+pub struct Counter(pub(crate) kvraft1_tests::Counter);
 
-impl CounterRsm {
-    pub(crate) fn make(
-        peers: Vec<RaftEnd>,
-        me: ServerId,
-        persister: Persister,
-        maxraftstate: Option<usize>,
-        counter: Counter,
-    ) -> Self {
-        Self(Rsm::make(peers, me, persister, maxraftstate, counter))
+impl StateMachine for Counter {
+    type Command = Command;
+    type Output = Option<u64>;
+
+    fn apply(&mut self, command: Command) -> Option<u64> {
+        self.0.apply(command)
     }
 
-    /// Submits a command. The error says only that this server is not the leader.
-    pub(crate) fn submit(&self, command: Command) -> OpaqueCall<'_, Result<Option<u64>, ()>> {
-        opaque_call(async move { self.0.submit(command).await.map_err(drop) })
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        self.0.snapshot(out);
     }
 
-    pub(crate) fn raft(&self) -> &Raft {
-        self.0.raft()
-    }
-
-    pub(crate) fn kill(&self) {
-        self.0.kill();
-    }
-}
-
-impl Server for KvServer {
-    fn boot(
-        _: u64,
-        peers: Vec<RaftEnd>,
-        me: ServerId,
-        persister: Persister,
-        maxraftstate: Option<usize>,
-    ) -> (Self, ServerControls) {
-        let server: KvServer = KvServer::start(peers, me, persister, maxraftstate);
-        let raft: &Raft = server.raft();
-        let services: labrpc::Server = server.services();
-        let killed = server.clone();
-        let controls = ServerControls::new(raft, services, move || killed.kill());
-        (server, controls)
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        self.0.restore(from)
     }
 }
 
-pub(crate) fn new_clerk(servers: &[End]) -> Clerk {
-    Clerk::new(servers)
+pub(crate) fn start_counter(
+    peers: Vec<RaftEnd>,
+    me: ServerId,
+    persister: Persister,
+    maxraftstate: Option<usize>,
+    counter: Counter,
+) -> ServerHandle {
+    let rsm: Rsm<Counter> = Rsm::make(peers, me, persister, maxraftstate, counter);
+    let services = |rsm: &Rsm<Counter>| Server::new().with(rsm.raft().service());
+    link_server(rsm, |rsm| rsm.raft(), services, |rsm| rsm.kill())
+}
+
+pub(crate) fn submit(
+    rsm: &Rsm<Counter>,
+    command: Command,
+) -> OpaqueCall<'_, Result<Option<u64>, ()>> {
+    opaque_call(async move { rsm.submit(command).await.map_err(drop) })
+}
+
+pub(crate) fn start_server(
+    peers: Vec<RaftEnd>,
+    me: ServerId,
+    persister: Persister,
+    maxraftstate: Option<usize>,
+) -> ServerHandle {
+    let server: KvServer = KvServer::start(peers, me, persister, maxraftstate);
+    link_server(server, |server| server.raft(), |server| server.services(), |server| server.kill())
+}
+
+pub(crate) fn new_clerk(servers: &[End]) -> api::Clerk {
+    let clerk: Clerk = Clerk::new(servers);
+    link_clerk(clerk)
 }
 
 /// Returns the server that the clerk believes to be the leader.

@@ -1,26 +1,22 @@
-//! Lab 4 of Spring 2026: the 8 official tests of `rsm` and the 22 of the replicated service.
+//! Connects the tests of Lab 4 of Spring 2026 to the crate `kvraft1`.
 //!
-//! [`Group`] starts, crashes and partitions the servers of one Raft group. The suite of Lab 5 uses
-//! it too. Clients, histories and statistics come from `kvsrv1_suite`.
+//! The tests and their harness are in the crate `kvraft1-tests`, which depends on no lab. An edit of
+//! the solution therefore recompiles only this crate. `interface.rs` calls the methods that the
+//! tests require.
 //!
-//! This crate uses only the interface of the blank solution. Start reading at `rsm_tests.rs`.
+//! To write your own test in another crate, use [`Group`], with the clients of `kvsrv1_suite`.
 
 #![warn(clippy::disallowed_methods)]
 
-mod counter;
-mod directed;
-mod extra;
 mod group;
 mod interface;
-mod leader_checks;
-mod rsm_tests;
-mod service;
-mod service_tests;
+mod solution;
 
-pub use counter::Counter;
 pub use group::{Group, Server};
+pub use interface::Counter;
 
 /// Returns the tests of Lab 4, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [rsm_tests::CASES, service_tests::CASES, directed::CASES, &extra::cases()].concat()
+    kvraft1_tests::register(&solution::LinkedSolution);
+    kvraft1_tests::cases()
 }

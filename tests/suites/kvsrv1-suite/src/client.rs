@@ -1,165 +1,64 @@
-//! A clerk whose calls are counted, traced, recorded and checked.
+//! The tests' client with the lab's own `KvClerk` and `Error`, for tests of your own.
+//!
+//! An alias would not do, because only a type of this crate can implement the lab's trait.
 
-use std::panic::Location;
+use std::{panic::Location, time::Duration};
 
-use clients::{
-    CallsPerInstantCounter, Operation, Outcome, opaque_call, trace_operation_call,
-    trace_operation_return,
-};
 use kvsrv1::{Error, KvClerk, Version};
-use linearizability::versioned::{Input, Output};
-use serde::{Serialize, de::DeserializeOwned};
-use simulator::Symptom;
+use kvsrv1_tests::{Endpoints, PutCounts, UncertainPut, api};
+use simulator::SlowRound;
 
-use crate::{Endpoints, Tester};
+use crate::{
+    LinkedClerk, Tester,
+    solution::{to_labs_error, to_tests_error},
+};
 
-/// A clerk under test.
-///
-/// The methods of [`KvClerk`] make *plain* calls. All other methods *record* their calls in the
-/// history that is checked for linearizability. As in the course, every call counts as one
-/// operation in the statistics, and most recorded calls count as two.
+type GetResult = Result<(String, Version), Error>;
+
+/// A clerk whose calls are counted, traced, recorded and checked.
 pub struct Client<C> {
     /// The solution's clerk.
     pub clerk: C,
     /// The clerk's connections to the servers.
     pub endpoints: Endpoints,
-    pub(crate) tester: Tester,
-    pace: CallsPerInstantCounter,
+    without_clerk: kvsrv1_tests::Client<()>,
 }
 
 impl<C: KvClerk> KvClerk for Client<C> {
-    async fn get(&mut self, key: &str) -> Result<(String, Version), Error> {
-        let traced = self.trace_call(|| model_input_for_get(key));
-        let get = opaque_call(self.clerk.get(key));
-        let result = self.tester.sim().throttle_costly_call(get).await;
-        self.count_and_trace_returned_call(traced, || model_output_for_get(&result));
-        result
+    async fn get(&mut self, key: &str) -> GetResult {
+        api::KvClerk::get(&mut self.as_tests_client(), key).await.map_err(to_labs_error)
     }
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
-        let traced = self.trace_call(|| model_input_for_put(key, value, version));
-        let put = opaque_call(self.clerk.put(key, value, version));
-        let result = self.tester.sim().throttle_costly_call(put).await;
-        self.count_and_trace_returned_call(traced, || model_output_for_put(result));
-        result
+        let mut client = self.as_tests_client();
+        api::KvClerk::put(&mut client, key, value, version).await.map_err(to_labs_error)
     }
 }
 
 impl<C: KvClerk> Client<C> {
     /// Creates a client that can reach every server. `make_clerk` creates its clerk.
     pub fn new(tester: &Tester, make_clerk: impl FnOnce(&Endpoints) -> C) -> Self {
-        let endpoints = tester.create_client_endpoints("client");
-        let clerk = labrpc::tasks::on_behalf_of(endpoints.name(), || make_clerk(&endpoints));
-        Client { clerk, endpoints, tester: tester.clone(), pace: CallsPerInstantCounter::default() }
+        let client = kvsrv1_tests::Client::new(&tester.to_tester(), make_clerk);
+        let without_clerk = client.with_clerk(());
+        Self { clerk: client.clerk, endpoints: client.endpoints, without_clerk }
     }
 
-    /// Writes a call to the trace and returns its description, if this run is traced.
-    fn trace_call(&self, input: impl FnOnce() -> Input) -> Option<String> {
-        // The network's events are enabled only in a traced run.
-        let is_traced = tracing::event_enabled!(target: "labrpc", tracing::Level::TRACE);
-        let input = is_traced.then(input)?;
-        let operation = match &input {
-            Input::Get { key } => Operation::Get { key },
-            Input::Put { key, value, version } => Operation::Put { key, value, version: *version },
-        };
-        let call = input.to_string();
-        trace_operation_call(self.endpoints.name(), &call, &operation);
-        Some(call)
+    /// Returns this client in the type that the tests use.
+    pub fn as_tests_client(&mut self) -> kvsrv1_tests::Client<LinkedClerk<&mut C>> {
+        self.without_clerk.with_clerk(LinkedClerk(&mut self.clerk))
     }
 
-    /// Counts a call that has returned, and writes its output to the trace if the call is traced.
-    fn count_and_trace_returned_call(
-        &mut self,
-        traced: Option<String>,
-        output: impl FnOnce() -> Output,
-    ) {
-        if let Some(call) = traced {
-            let output = output();
-            let outcome = match &output {
-                Output::Found(value, version) => Outcome::Found(value, *version),
-                Output::Written => Outcome::Done,
-                Output::NoKey => Outcome::NoKey,
-                Output::WrongVersion => Outcome::WrongVersion,
-                Output::Maybe => Outcome::Maybe,
-            };
-            trace_operation_return(self.endpoints.name(), &call, &output.to_string(), outcome);
-        }
-        self.tester.count_operation();
-        self.pace.count_returned_call(self.tester.sim());
+    /// Converts this client to the type that the tests use.
+    pub fn into_tests_client(self) -> kvsrv1_tests::Client<LinkedClerk<Box<C>>> {
+        self.without_clerk.with_clerk(LinkedClerk(Box::new(self.clerk)))
     }
 
-    /// Makes a Get, and records it in the history that is checked for linearizability.
-    pub async fn get_and_record(&mut self, key: &str) -> Result<(String, Version), Error> {
-        let start = self.tester.history().next_timestamp();
-        let result = self.get(key).await;
-        self.record(start, model_input_for_get(key), model_output_for_get(&result));
-        self.tester.count_operation();
-        result
+    /// Calls [`kvsrv1_tests::Client::get_and_record`].
+    pub async fn get_and_record(&mut self, key: &str) -> GetResult {
+        self.as_tests_client().get_and_record(key).await.map_err(to_labs_error)
     }
 
-    /// Makes a Put, and records it in the history that is checked for linearizability.
-    async fn put_and_record(
-        &mut self,
-        key: &str,
-        value: &str,
-        version: Version,
-    ) -> Result<(), Error> {
-        let start = self.tester.history().next_timestamp();
-        let result = self.put(key, value, version).await;
-        self.record(start, model_input_for_put(key, value, version), model_output_for_put(result));
-        result
-    }
-
-    fn record(&self, start: u64, input: Input, output: Output) {
-        self.tester.history().record_completed_operation(
-            self.endpoints.number(),
-            start,
-            input,
-            output,
-        );
-    }
-
-    /// Writes a value under a key, encoded as JSON.
-    pub(crate) async fn put_json(
-        &mut self,
-        key: &str,
-        value: impl Serialize,
-        version: Version,
-    ) -> Result<(), Error> {
-        let text = serde_json::to_string(&value).expect("the tests write only plain data");
-        let result = self.put_and_record(key, &text, version).await;
-        self.tester.count_operation();
-        result
-    }
-
-    /// Gets a key that [`Client::put_json`] has written, and fails the test if that is impossible.
-    pub(crate) async fn get_json<T: DeserializeOwned>(&mut self, key: &str) -> (T, Version) {
-        let result = self.get_and_record(key).await;
-        let (sim, me) = (self.tester.sim(), self.endpoints.number());
-        let (text, version) = result.unwrap_or_else(|error| {
-            sim.fail_with_symptom(
-                Symptom::WrongResult,
-                format!(
-                    "{me}: Get {key:?} err {error}\n\
-                     client {me} expected a value for the key {key:?}, but its Get returned an \
-                     error"
-                ),
-            )
-        });
-        match serde_json::from_str(&text) {
-            Ok(value) => (value, version),
-            Err(_) => sim.fail_with_symptom(
-                Symptom::WrongResult,
-                format!(
-                    "Unmarshal err {version}\n\
-                     Get returned the value {text:?} with version {version}, but no client has \
-                     written this value"
-                ),
-            ),
-        }
-    }
-
-    /// Fails the test unless a Get returns this value and version.
+    /// Calls [`kvsrv1_tests::Client::check_get`].
     #[track_caller]
     pub fn check_get(
         &mut self,
@@ -167,84 +66,85 @@ impl<C: KvClerk> Client<C> {
         value: &str,
         version: Version,
     ) -> impl Future<Output = ()> + Send {
-        let caller = Location::caller();
-        async move {
-            let _step = self.tester.sim().begin_step_at(format_args!("Get({key})"), caller);
-            let message = match self.get_and_record(key).await {
-                Ok((v, n)) if v == value && n == version => return,
-                Ok((v, n)) => format!(
-                    "Get({key}) returns ({v}, {n}) != ({value}, {version})\n\
-                     expected the value {value:?} with version {version}, but got {v:?} with \
-                     version {n}"
-                ),
-                Err(error) => format!("Get({key}) returns error = {error}"),
-            };
-            self.tester.sim().fail_with_symptom_at(Symptom::WrongResult, message, caller);
-        }
+        let at = Location::caller();
+        async move { self.as_tests_client().check_get_at(key, value, version, at).await }
     }
 
-    /// Repeats a Put with increasing versions, starting at `version`, until it certainly succeeds.
-    /// Returns the key's new version.
+    /// Calls [`kvsrv1_tests::Client::put_at_least_once`].
     #[track_caller]
     pub fn put_at_least_once(
         &mut self,
         key: &str,
         value: &str,
-        mut version: Version,
+        version: Version,
     ) -> impl Future<Output = Version> + Send {
-        let caller = Location::caller();
-        async move {
-            let _step = self.tester.sim().begin_step_at(format_args!("Put({key})"), caller);
-            loop {
-                match self.put_and_record(key, value, version).await {
-                    Ok(()) => return version + 1,
-                    Err(Error::Maybe | Error::Version) => version += 1,
-                    Err(Error::NoKey) if version == 0 => {}
-                    Err(error) => {
-                        let message = format!(
-                            "Put {key} ver {version} err {error}\n\
-                             a Put to the key {key} with version {version} returned an unexpected error"
-                        );
-                        self.tester.sim().fail_with_symptom_at(
-                            Symptom::WrongResult,
-                            message,
-                            caller,
-                        );
-                    }
-                }
-            }
-        }
+        let at = Location::caller();
+        async move { self.as_tests_client().put_at_least_once_at(key, value, version, at).await }
+    }
+
+    /// Calls [`kvsrv1_tests::Client::check_get_after`].
+    pub async fn check_get_after(&mut self, story: &str, key: &str, expected: &GetResult) {
+        let expected = expected.clone().map_err(to_tests_error);
+        self.as_tests_client().check_get_after(story, key, &expected).await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::judge_get_after`].
+    pub async fn judge_get_after(
+        &mut self,
+        story: &str,
+        key: &str,
+        expected: &GetResult,
+        is_decisive: impl FnOnce(&GetResult) -> bool,
+    ) {
+        let expected = expected.clone().map_err(to_tests_error);
+        let is_decisive =
+            |found: &api::GetResult| is_decisive(&found.clone().map_err(to_labs_error));
+        self.as_tests_client().judge_get_after(story, key, &expected, is_decisive).await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::check_put_rules`].
+    pub async fn check_put_rules(&mut self) {
+        self.as_tests_client().check_put_rules().await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::check_racing_puts`].
+    pub async fn check_racing_puts(&mut self, rival: &mut Self) {
+        self.as_tests_client().check_racing_puts(&mut rival.as_tests_client()).await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::check_lost_replies`].
+    pub async fn check_lost_replies(&mut self, servers: &[String]) {
+        self.as_tests_client().check_lost_replies(servers).await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::check_lost_requests`].
+    pub async fn check_lost_requests(&mut self, servers: &[String]) {
+        self.as_tests_client().check_lost_requests(servers).await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::read_and_write`].
+    pub async fn read_and_write(&mut self, key: &str) {
+        self.as_tests_client().read_and_write(key).await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::check_slow_calls`].
+    pub async fn check_slow_calls(&mut self, round: &SlowRound, uncertain: UncertainPut) {
+        self.as_tests_client().check_slow_calls(round, uncertain).await;
+    }
+
+    /// Calls [`kvsrv1_tests::Client::check_put_counts`].
+    pub async fn check_put_counts(&mut self, key: &str, counts: PutCounts, is_exact: bool) {
+        self.as_tests_client().check_put_counts(key, counts, is_exact).await;
     }
 }
 
-/// Returns the course's name for the result of a call, such as `OK` or `ErrNoKey`.
-pub(crate) fn result_name<T>(result: &Result<T, Error>) -> String {
-    result.as_ref().map_or_else(Error::to_string, |_| "OK".to_owned())
-}
-
-fn model_input_for_get(key: &str) -> Input {
-    Input::Get { key: key.into() }
-}
-
-fn model_input_for_put(key: &str, value: &str, version: Version) -> Input {
-    Input::Put { key: key.into(), value: value.into(), version }
-}
-
-fn model_output_for_get(result: &Result<(String, Version), Error>) -> Output {
-    match result {
-        Ok((value, version)) => Output::Found(value.clone(), *version),
-        Err(error) => model_output_for_error(*error),
-    }
-}
-
-fn model_output_for_put(result: Result<(), Error>) -> Output {
-    result.map_or_else(model_output_for_error, |()| Output::Written)
-}
-
-fn model_output_for_error(error: Error) -> Output {
-    match error {
-        Error::NoKey => Output::NoKey,
-        Error::Version => Output::WrongVersion,
-        Error::Maybe => Output::Maybe,
-    }
+/// Calls [`kvsrv1_tests::spawn_concurrent_writers`].
+pub fn spawn_concurrent_writers<C: KvClerk + 'static>(
+    tester: &Tester,
+    clients: Vec<Client<C>>,
+    keys: &[String],
+    duration: Duration,
+) -> impl Future<Output = PutCounts> + use<C> {
+    let clients = clients.into_iter().map(Client::into_tests_client).collect();
+    kvsrv1_tests::spawn_concurrent_writers(&tester.to_tester(), clients, keys, duration)
 }

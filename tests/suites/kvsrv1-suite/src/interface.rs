@@ -1,18 +1,16 @@
 //! Calls each method of the solution in one place, so that a wrong signature gets one error, which
 //! shows that method. The lab's page describes the methods.
 
-use clients::{OpaqueCall, opaque_call};
 use kvsrv1::{Clerk, KvClerk, KvServer, Lock};
-use labrpc::{End, Server, tasks::on_behalf_of};
-
-use crate::SERVER_NAME;
+use kvsrv1_tests::{OpaqueCall, opaque_call};
+use labrpc::{End, Server};
 
 /// Starts the server, and returns its RPC services.
 pub(crate) fn start_server() -> Server {
-    on_behalf_of(SERVER_NAME, || KvServer::start().services())
+    KvServer::start().services()
 }
 
-pub(crate) fn new_clerk(server: End) -> Clerk {
+pub(crate) fn new_clerk(server: End) -> impl KvClerk + 'static {
     Clerk::new(server)
 }
 

@@ -1,40 +1,30 @@
-//! Lab 2 of Spring 2026: the 4 official tests of the server and the 6 of the lock.
+//! Connects the tests of Lab 2 of Spring 2026 to the crate `kvsrv1`.
 //!
-//! The suites of Labs 4 and 5 use this crate's tester too:
+//! The tests and their harness are in the crate `kvsrv1-tests`, which depends on no lab. An edit of
+//! the solution therefore recompiles only this crate. `interface.rs` calls the methods that the
+//! tests require.
 //!
-//! * [`Tester`] holds the network, the history of client operations and the printed statistics.
-//! * [`Endpoints`] connects one client to the servers.
-//! * [`Client`] wraps any clerk, and counts, records and checks its calls.
-//! * [`spawn_concurrent_writers`] is the workload of most tests with concurrent clients.
-//!
-//! This crate uses only the interface of the blank solution. Start reading at `server_tests.rs`.
+//! To write your own test in another crate, use [`Tester`] and [`Client`].
 
 #![warn(clippy::disallowed_methods)]
 
 mod client;
-mod directed;
-mod endpoints;
-mod events;
-mod extra;
 mod interface;
-mod lock_tests;
-mod lost_messages;
-mod memory;
-mod server_tests;
-mod tester;
-mod workload;
+mod solution;
 
-pub use client::Client;
-pub use clients::{OpaqueCall, Operation, Outcome, opaque_call};
-pub use directed::{CALL_TIME_LIMIT, StatedCause};
-pub use endpoints::{CallDetector, Endpoints};
-pub use events::{trace_call, trace_configuration};
-pub use extra::UncertainPut;
-pub use memory::CountingAllocator;
-pub use tester::{Reliability, SERVER_NAME, Tester};
-pub use workload::{PutCounts, numbered_keys, spawn_concurrent_writers};
+pub use client::{Client, spawn_concurrent_writers};
+pub use kvsrv1_tests::{
+    CALL_TIME_LIMIT, CallDetector, CountingAllocator, Endpoints, OpaqueCall, Operation, Outcome,
+    PutCounts, Reliability, SERVER_NAME, StatedCause, UncertainPut, numbered_keys, opaque_call,
+    trace_call, trace_configuration,
+};
+pub use solution::{LinkedClerk, LinkedSolution, link_clerk, linked_clerk};
+
+/// One test's network, history and statistics.
+pub type Tester = kvsrv1_tests::TesterOf<LinkedSolution>;
 
 /// Returns the tests of Lab 2, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [server_tests::CASES, lock_tests::CASES, lost_messages::CASES, &extra::cases()].concat()
+    kvsrv1_tests::register(&LinkedSolution);
+    kvsrv1_tests::cases()
 }

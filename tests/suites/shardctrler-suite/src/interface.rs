@@ -10,6 +10,7 @@ use std::{collections::BTreeMap, fmt::Display};
 use labrpc::End;
 use raft::{Persister, Raft, RaftEnd, ServerId};
 use shardctrler::{Config, ConfigNum, Gid, ShardCtrlerServer};
+use shardctrler_tests::common;
 
 /// The gid of a shard that has no owner.
 pub const NO_GROUP: Gid = 0;
@@ -88,6 +89,16 @@ impl Clerk for shardctrler::Clerk {
     async fn move_shard(&mut self, shard: usize, gid: Gid) -> Answer {
         shardctrler::Clerk::move_shard(self, shard, gid).await.into_answer()
     }
+}
+
+/// Converts the solution's configuration to that of the tests.
+pub(crate) fn to_common(config: &Config) -> common::Config {
+    common::Config { num: config.num, shards: config.shards, groups: config.groups.clone() }
+}
+
+/// Converts a configuration of the tests to that of the solution.
+pub(crate) fn from_common(config: common::Config) -> Config {
+    Config { num: config.num, shards: config.shards, groups: config.groups }
 }
 
 /// Converts each return type that a solution's Join, Leave and Move may have into `Answer`, the

@@ -4,14 +4,12 @@
 use kvraft::{service::Reply, session::Request};
 use labrpc::Service;
 use shardctrler::{Command, Config as Configuration, ConfigNum, Refusal};
-use simulator::Sim;
 
 /// The name of the service that a controller's clerk calls.
 const CONTROLLER_SERVICE_NAME: &str = "Rsm";
 
 /// Returns a service that answers every Query by calling `config`.
 pub(super) fn query_service(
-    _: &Sim,
     config: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
 ) -> Service {
     Service::new(CONTROLLER_SERVICE_NAME, move |_context, request: Request<Command>| {

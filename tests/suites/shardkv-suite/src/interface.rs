@@ -82,3 +82,20 @@ impl Clerk for shardkv::Clerk {
         shardkv::Clerk::append(self, key, value)
     }
 }
+
+/// Converts the tests' arguments for a server to the solution's type.
+pub(crate) fn convert_place(place: shardkv_tests::Place) -> Place {
+    Place {
+        peers: place.peers.iter().map(End::client).collect(),
+        me: place.me,
+        persister: place.persister,
+        raft_state_bytes_max: place.raft_state_bytes_max,
+        gid: place.gid,
+        controller: place.controller,
+        make_end: place.make_end,
+    }
+}
+
+pub(crate) fn key2shard(key: &str) -> usize {
+    shardkv::key2shard(key)
+}

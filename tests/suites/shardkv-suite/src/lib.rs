@@ -1,67 +1,50 @@
-//! Lab 4B: harness, the 13 official tests, and extra tests.
+//! Connects the tests of Lab 4B to the crate `shardkv`.
 //!
-//! To write your own test, use these types. The page *A test of your own* has an example.
+//! The tests and their harness are in the crate `shardkv-tests`, which depends on no lab. An edit of
+//! the solution therefore recompiles only this crate. [`interface`] has the methods that the tests
+//! require, and `views.rs` has the optional ones.
 //!
-//! * [`Config`] is the harness, with a controller and groups that join, leave, crash and settle.
-//!   The course's tests have three groups, and [`Config::with_groups`] takes any other number.
-//! * [`ScriptedController`] replaces the controller with a list of configurations.
-//! * [`Client`] is a clerk, and [`ExpectedValues`] holds the expected values of a test's keys.
-//!   [`AppenderSettings`] and [`RandomOpClients`] run background clients while shards move.
-//!
-//! This crate must not depend on how shards are transferred. It moves them through the controller
-//! and observes from outside. Everything that it needs from a solution is in [`interface`], and the
-//! optional inspection methods are in `views.rs`. Start reading at `basic.rs`, and continue with
-//! `group.rs`.
+//! To write your own test, use [`Config`], [`Client`], [`ExpectedValues`] and
+//! [`ScriptedController`]. The page *A test of your own* has an example.
 
 #![warn(clippy::disallowed_methods)]
 
-mod agreement;
-mod appenders;
-mod basic;
-mod bounded;
-mod challenge;
-mod client;
-mod compat;
-mod concurrent;
-mod config;
-mod config_extra;
 #[cfg(feature = "inside")]
 mod controller_protocol;
-mod extra;
-mod fixtures;
-mod group;
 pub mod interface;
-mod play;
-mod random_ops;
-mod script;
-mod shard_observer;
-#[cfg(not(feature = "inside"))]
-mod unknown_protocol;
-mod unreliable;
+mod solution;
 mod views;
 
-pub use appenders::{AppenderSettings, Appenders};
-pub use client::{Client, ExpectedValues, join_first_group_and_put_ten_keys};
+pub use shardkv_tests::{
+    AppenderSettings, Appenders, ExpectedValues, RandomOpClients, SERVERS_PER_GROUP,
+    join_first_group_and_put_ten_keys,
+};
 #[doc(hidden)]
-pub use compat::*;
-pub use config::Config;
-pub use group::{Group, SERVERS_PER_GROUP};
-pub use random_ops::RandomOpClients;
-pub use script::ScriptedController;
+#[allow(deprecated, reason = "these are the names of earlier releases")]
+pub use shardkv_tests::{Appending, RandomOps, SERVERS, Values, ten_keys};
+pub use solution::LinkedSolution;
 
-use std::time::Duration;
+/// The harness of one test. It returns the solution's own servers and configurations.
+pub type Config = shardkv_tests::Harness<LinkedSolution>;
 
-use simulator::Case;
+/// A clerk whose calls a test can record.
+pub type Client = shardkv_tests::Client<LinkedSolution>;
 
-#[cfg(not(feature = "inside"))]
-use unknown_protocol as controller_protocol;
+/// The servers that replicate the same shards.
+pub type Group = shardkv_tests::Group<LinkedSolution>;
+
+/// A list of configurations that replaces the controller.
+pub type ScriptedController = shardkv_tests::Script<LinkedSolution>;
+
+/// The name of earlier releases.
+#[doc(hidden)]
+#[deprecated(note = "use `ScriptedController`")]
+pub type Script = ScriptedController;
 
 /// The tests of Lab 4B, in the course's order.
-pub fn cases() -> Vec<Case> {
-    let official = [basic::CASES, concurrent::CASES, unreliable::CASES, challenge::CASES];
-    [&official.concat(), &extra::cases(), bounded::CASES, play::CASES, fixtures::CASES].concat()
-}
-
-const fn ms(milliseconds: u64) -> Duration {
-    Duration::from_millis(milliseconds)
+pub fn cases() -> Vec<simulator::Case> {
+    shardctrler_tests::register(&shardctrler_suite::LinkedSolution);
+    shardkv_tests::register(&LinkedSolution);
+    let on_disks = if cfg!(feature = "servers") { shardkv_tests::LARGE_SHARD_CASES } else { &[] };
+    [&shardkv_tests::cases(), on_disks].concat()
 }

@@ -3,64 +3,54 @@
 
 use std::sync::Arc;
 
-use cluster::ServerControls;
-use kvraft1_suite::Server;
-use kvsrv1_suite::{OpaqueCall, opaque_call};
-use raft::{Persister, Raft, RaftEnd, ServerId};
+use cluster::{ServerHandle, link_server};
+use kvsrv1_suite::link_clerk;
+use kvsrv1_tests::{OpaqueCall, api, opaque_call};
+use raft::{Persister, RaftEnd, ServerId};
 use shardkv1::{
     Clerk, MakeEnd, ShardCtrler, ShardServer,
     shardcfg::{Gid, ShardConfig},
 };
 
-/// A marker type that tells the harness how to start a server of a replica group.
-#[derive(Clone)]
-pub(crate) struct GroupServer;
-
-impl Server for GroupServer {
-    fn boot(
-        gid: Gid,
-        peers: Vec<RaftEnd>,
-        me: ServerId,
-        persister: Persister,
-        maxraftstate: Option<usize>,
-    ) -> (Self, ServerControls) {
-        // A solution may also return its server in an `Arc`.
-        let server: Arc<ShardServer> =
-            ShardServer::start(gid, peers, me, persister, maxraftstate).into();
-        let raft: &Raft = server.raft();
-        let services: labrpc::Server = server.services();
-        let killed = server.clone();
-        (GroupServer, ServerControls::new(raft, services, move || killed.kill()))
-    }
+pub(crate) fn start_server(
+    gid: Gid,
+    peers: Vec<RaftEnd>,
+    me: ServerId,
+    persister: Persister,
+    maxraftstate: Option<usize>,
+) -> ServerHandle {
+    // A solution may also return its server in an `Arc`.
+    let server: Arc<ShardServer> =
+        ShardServer::start(gid, peers, me, persister, maxraftstate).into();
+    link_server(server, |server| server.raft(), |server| server.services(), |server| server.kill())
 }
 
-/// The solution's controller.
-pub(crate) struct SolutionController(ShardCtrler);
-
-impl SolutionController {
-    pub(crate) fn new(make_end: MakeEnd) -> Self {
-        Self(ShardCtrler::new(make_end))
-    }
-
-    pub(crate) fn init_config(&mut self, config: ShardConfig) -> OpaqueCall<'_, ()> {
-        opaque_call(async move { _ = self.0.init_config(config).await })
-    }
-
-    pub(crate) fn query(&mut self) -> OpaqueCall<'_, ShardConfig> {
-        opaque_call(self.0.query())
-    }
-
-    pub(crate) fn change_config_to(&mut self, new: ShardConfig) -> OpaqueCall<'_, ()> {
-        opaque_call(self.0.change_config_to(new))
-    }
-
-    pub(crate) fn init_controller(&mut self) -> OpaqueCall<'_, ()> {
-        opaque_call(self.0.init_controller())
-    }
+pub(crate) fn new_controller(make_end: MakeEnd) -> ShardCtrler {
+    ShardCtrler::new(make_end)
 }
 
-pub(crate) fn new_clerk(make_end: MakeEnd, controller: SolutionController) -> Clerk {
-    Clerk::new(make_end, controller.0)
+pub(crate) fn init_config(controller: &mut ShardCtrler, config: ShardConfig) -> OpaqueCall<'_, ()> {
+    opaque_call(async move { _ = controller.init_config(config).await })
+}
+
+pub(crate) fn query(controller: &mut ShardCtrler) -> OpaqueCall<'_, ShardConfig> {
+    opaque_call(controller.query())
+}
+
+pub(crate) fn change_config_to(
+    controller: &mut ShardCtrler,
+    new: ShardConfig,
+) -> OpaqueCall<'_, ()> {
+    opaque_call(controller.change_config_to(new))
+}
+
+pub(crate) fn init_controller(controller: &mut ShardCtrler) -> OpaqueCall<'_, ()> {
+    opaque_call(controller.init_controller())
+}
+
+pub(crate) fn new_clerk(make_end: MakeEnd, controller: ShardCtrler) -> api::Clerk {
+    let clerk: Clerk = Clerk::new(make_end, controller);
+    link_clerk(clerk)
 }
 
 /// Returns the server of the group `gid` that the clerk believes to be its leader.

@@ -1,17 +1,17 @@
-//! Lab 5 of Spring 2026: the 23 official tests of the sharded service, and extra tests.
+//! Connects the tests of Lab 5 of Spring 2026 to the crate `shardkv1`.
 //!
-//! This crate uses only the interface of the blank solution. Start reading at `harness.rs`, then
-//! `part_5a.rs`.
+//! The tests and their harness are in the crate `shardkv1-tests`, which depends on no lab. An edit of
+//! the solution therefore recompiles only this crate. `interface.rs` calls the methods that the
+//! tests require.
 
 #![warn(clippy::disallowed_methods)]
 
-mod extra;
-mod harness;
 mod interface;
-mod part_5a;
-mod part_5b_5c;
+mod solution;
 
 /// Returns the tests of Lab 5, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [part_5a::CASES, part_5b_5c::CASES, &extra::cases()].concat()
+    kvsrv1_tests::register(&kvsrv1_suite::LinkedSolution);
+    shardkv1_tests::register(&solution::LinkedSolution);
+    shardkv1_tests::cases()
 }

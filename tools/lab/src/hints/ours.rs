@@ -51,8 +51,9 @@ impl ExtraTest {
     /// Returns this test as `edition` names it. If editions share a step, its suite lists each test
     /// whose name ends with the step's name only once, and runs it in all of them.
     fn in_edition(&self, edition: Edition, root: &Path) -> Option<Self> {
+        let has_list = |folder| self.list.starts_with(root.join(folder));
         let step = step_of(&self.part, &self.name)
-            .filter(|step| self.list.starts_with(root.join(step.lab().tests_folder())))?;
+            .filter(|step| step.lab().folders_with_tests().any(has_list))?;
         let other = step.in_edition(edition).filter(|other| *other != step)?;
         let name = format!("{}{}", self.name.strip_suffix(step.name)?, other.name);
         Some(Self { part: other.parts[0].to_owned(), name, ..self.clone() })

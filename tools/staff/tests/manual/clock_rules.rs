@@ -27,7 +27,7 @@ pub fn receive(source: &mpsc::Receiver<()>) { source.recv_timeout(DELAY).ok(); }
 const ENABLE_RULES_ATTRIBUTE: &str = "#![warn(clippy::disallowed_methods)]\n";
 
 /// The crates that run in virtual time.
-const VIRTUAL_TIME_CRATES: [&str; 16] = [
+const VIRTUAL_TIME_CRATES: [&str; 19] = [
     "labrpc",
     "raft",
     "kvraft",
@@ -39,8 +39,11 @@ const VIRTUAL_TIME_CRATES: [&str; 16] = [
     "tests/suites/raft-suite",
     "tests/suites/raft-tests",
     "tests/suites/kvraft-suite",
+    "tests/suites/kvraft-tests",
     "tests/suites/shardctrler-suite",
+    "tests/suites/shardctrler-tests",
     "tests/suites/shardkv-suite",
+    "tests/suites/shardkv-tests",
     "tests/suites/my-tests",
     "tests/solutions/classic-raft",
     "tests/solutions/stand-in-raft",

@@ -65,8 +65,9 @@ fn tools_and_the_tests_of_raft_do_not_depend_on_labs() {
     };
     let tools: Vec<Value> = packages().into_iter().filter(is_tool).collect();
     assert!(!tools.is_empty(), "no package is in the folder `tools`");
-    // An edit of Raft would otherwise recompile its tests.
-    let names = tools.iter().filter_map(|package| package["name"].as_str()).chain(["raft-tests"]);
+    // An edit of a lab would otherwise recompile its tests.
+    let tests = course::LABS.iter().filter_map(|lab| lab.separate_tests_folder?.rsplit('/').next());
+    let names = tools.iter().filter_map(|package| package["name"].as_str()).chain(tests);
     for tool in names {
         let mut labs = reachable_from(tool);
         labs.retain(|name| course::lab_of_crate(name).is_some());

@@ -321,7 +321,7 @@ fn only_known_files_are_handed_out() {
         let solutions = allowed_solution_folders(scope);
         let labs = || Lab::ALL.into_iter().filter(|lab| solutions.contains(&lab.folder()));
         let suites =
-            labs().map(Lab::course_table_entry).flat_map(|it| [it.suite_folder, it.tests_folder()]);
+            labs().map(Lab::course_table_entry).flat_map(protocol::course::Lab::folders_with_tests);
         let crates: Vec<&str> =
             suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
         let mut others =

@@ -5,7 +5,7 @@ use std::time::Duration;
 use cluster::views::status;
 use futures::future::join_all;
 
-use crate::{client::Client, config::Config};
+use crate::{Client, Config};
 
 /// Empties the key, waits until all servers have applied their logs, and cuts off the leader
 /// together with one follower. Returns the leader and the majority.

@@ -14,6 +14,7 @@ use kvraft::{
     kv::Command,
     session::{ExactlyOnce, Request, Seen},
 };
+use kvraft_tests::RECOVERY_TIMEOUT;
 use simulator::Sim;
 use tokio::time::timeout;
 
@@ -21,7 +22,7 @@ use super::{
     quiet::{cut_off_leader, wait_for_raft_status},
     waiting::check_reply_is_not_leader,
 };
-use crate::{client::Client, config::Config, generic::RECOVERY_TIMEOUT};
+use crate::{Client, Config};
 
 /// How long a group may take to elect a leader and carry a request out.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);

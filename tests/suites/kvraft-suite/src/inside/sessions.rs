@@ -2,7 +2,7 @@
 
 use simulator::Sim;
 
-use crate::config::Config;
+use crate::Config;
 
 /// Goal: the size of the session table depends on the number of clients, not of requests.
 /// Method: ten thousand clients make three calls each. Every server keeps at most one small record

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use kvraft::{NotLeader, clerk::Identity, kv::Command};
+use kvraft_tests::RECOVERY_TIMEOUT;
 use raft::Term;
 use simulator::Sim;
 use tokio::{task::JoinHandle, time::timeout};
 
 use super::quiet::{cut_off_leader, wait_for_raft_status};
-use crate::{config::Config, generic::RECOVERY_TIMEOUT};
+use crate::Config;
 
 /// How long three servers may take to elect a leader and to agree on one entry, including the time
 /// lost to split votes.

@@ -2,20 +2,19 @@
 //! refused with its own error.
 
 use shardctrler::{Command, Config as ShardConfig, Gid, Refusal};
+use shardctrler_tests::{
+    Client, Groups, Harness, RegisteredSolution, Solution, check_balanced_with_fewest_moves,
+    check_same_config, group,
+};
 use simulator::Sim;
 
-use crate::{
-    checks::check_same_config,
-    client::{Client, Groups, group},
-    config::Config,
-    extra::check_balanced_with_fewest_moves,
-};
+use crate::LinkedSolution;
 
 /// Goal: a request with a bad argument is refused with the right error and changes nothing, even if
 /// part of it is valid.
 /// Method: the test sends every kind of bad argument, and queries the configuration after each.
 pub(crate) async fn invalid_commands_are_refused_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Harness::<RegisteredSolution>::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let both: Groups = [group(1, &["x"]), group(2, &["a"])].into_iter().flatten().collect();
     ck.join(both).await;
@@ -70,10 +69,11 @@ fn invalid_commands_with_refusals() -> Vec<(Command, Refusal)> {
 
 /// Sends `command` through the clerk, and returns the resulting configuration or the refusal.
 async fn send_command(ck: &mut Client, command: Command) -> Result<ShardConfig, Refusal> {
+    let clerk = LinkedSolution::inner_clerk(ck.inner_clerk());
     match command {
-        Command::Join { servers } => ck.inner_clerk().join(servers).await,
-        Command::Leave { gids } => ck.inner_clerk().leave(&gids).await,
-        Command::Move { shard, gid } => ck.inner_clerk().move_shard(shard, gid).await,
-        Command::Query { num } => Ok(ck.inner_clerk().query(num).await),
+        Command::Join { servers } => clerk.join(servers).await,
+        Command::Leave { gids } => clerk.leave(&gids).await,
+        Command::Move { shard, gid } => clerk.move_shard(shard, gid).await,
+        Command::Query { num } => Ok(clerk.query(num).await),
     }
 }

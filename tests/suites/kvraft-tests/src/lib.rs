@@ -1,0 +1,45 @@
+//! Lab 3: harness, the 23 official tests, extra tests, and scenarios.
+//!
+//! * [`Harness`], or `Config` in a test, starts, crashes and partitions the servers of the
+//!   key/value service, or of any other service on Raft.
+//! * [`Client`] is a clerk whose calls the tests can record: `get`, `put`, `append` and `check`.
+//! * [`GenericTest`] is the body of most official tests. Clients work while the configured faults
+//!   happen.
+//! * [`text_to_append`] builds the text that clients append, and [`check_appends`] checks that all
+//!   of it is present.
+//!
+//! This crate must not depend on any lab, so that an edit does not recompile it. It calls a
+//! solution through [`Adapter`], which the crate `kvraft-suite` implements. Start reading at
+//! `generic.rs`, the body of most tests.
+
+#![warn(clippy::disallowed_methods)]
+
+mod bounded;
+mod client;
+mod compat;
+mod config;
+mod extra;
+mod fixtures;
+mod fixtures_slow;
+mod generic;
+mod part_3a;
+mod part_3b;
+mod play;
+mod solution;
+
+pub use client::{Client, check_appends, text_to_append};
+#[doc(hidden)]
+pub use compat::*;
+pub use config::Harness;
+pub use generic::{ELECTION_TIMEOUT, GenericTest, RECOVERY_TIMEOUT};
+pub use solution::{Adapter, Clerk, KvSolution, RegisteredSolution, Solution, register};
+
+use simulator::Case;
+
+/// Returns the tests of Lab 3, in the course's order. They run on the solution that was passed to
+/// [`register`].
+pub fn cases() -> Vec<Case> {
+    let official = [part_3a::CASES, part_3b::CASES].concat();
+    let ours = [&extra::cases(), bounded::CASES, play::CASES].concat();
+    [&official, &ours, fixtures::CASES, fixtures_slow::CASES].concat()
+}

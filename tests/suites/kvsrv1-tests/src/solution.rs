@@ -1,0 +1,64 @@
+//! How the tests reach a solution without depending on its crate.
+
+use std::sync::OnceLock;
+
+use clients::OpaqueCall;
+use labrpc::{End, Server, tasks::on_behalf_of};
+
+use crate::{
+    SERVER_NAME,
+    api::{Clerk, DynClerk},
+};
+
+/// Creates a solution's server, clerks and locks.
+pub trait Adapter: Sync {
+    /// Calls `KvServer::start`, and returns the server's RPC services.
+    fn start_server(&self) -> Server;
+    /// Calls `Clerk::new`.
+    fn new_clerk(&self, server: End) -> Clerk;
+    /// Calls `Lock::new`.
+    fn new_lock(&self, name: &str) -> Box<dyn Lock>;
+}
+
+/// A lock of the solution.
+pub trait Lock: Send {
+    /// Calls `Lock::acquire`.
+    fn acquire<'a>(&'a mut self, clerk: &'a mut dyn DynClerk) -> OpaqueCall<'a, ()>;
+    /// Calls `Lock::release`.
+    fn release<'a>(&'a mut self, clerk: &'a mut dyn DynClerk) -> OpaqueCall<'a, ()>;
+}
+
+/// A solution whose server a [`TesterOf`](crate::TesterOf) can start.
+pub trait Solution: Clone + Send + Sync + 'static {
+    /// Returns the adapter that starts the server.
+    fn adapter() -> &'static dyn Adapter;
+}
+
+/// A test is a plain function of its simulation, so it finds the solution here.
+static ADAPTER: OnceLock<&dyn Adapter> = OnceLock::new();
+
+/// Makes the tests of this crate run on the solution behind `adapter`. A program has only one
+/// solution, so further calls have no effect.
+pub fn register(adapter: &'static dyn Adapter) {
+    ADAPTER.get_or_init(|| adapter);
+}
+
+/// Returns the adapter that was passed to [`register`].
+pub(crate) fn adapter() -> &'static dyn Adapter {
+    *ADAPTER.get().expect("the suite registers its solution before it returns any test")
+}
+
+/// The solution that was passed to [`register`].
+#[derive(Clone, Copy, Debug)]
+pub struct RegisteredSolution;
+
+impl Solution for RegisteredSolution {
+    fn adapter() -> &'static dyn Adapter {
+        adapter()
+    }
+}
+
+/// Starts the server, and returns its RPC services.
+pub(crate) fn start_server(adapter: &dyn Adapter) -> Server {
+    on_behalf_of(SERVER_NAME, || adapter.start_server())
+}

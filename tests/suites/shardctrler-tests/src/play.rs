@@ -1,0 +1,55 @@
+//! The shard controller test that `lab play` runs. Faults and client requests come only from a
+//! schedule.
+
+use simulator::{AllowedFaults, Case, Sim, cases};
+
+use super::{
+    client::{Client, group},
+    config::Config,
+};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4A" Extra slow "TestPlay4A" play_4a "Test: an interactive cluster for `lab play` (4A)";
+};
+
+/// Goal: no schedule breaks an invariant.
+/// Method: the controller gets no requests except those in the schedule.
+async fn play_4a(sim: Sim) {
+    let cfg = Config::make(&sim, sim.scheduled_server_count().unwrap_or(3), false)
+        .begin_with_test_title();
+    sim.allow_faults(AllowedFaults::All);
+    for (_, calls) in sim.scheduled_calls_by_client() {
+        let mut client = cfg.make_client(&cfg.all_server_ids());
+        let (name, sim) = (format!("client {}", client.number()), sim.clone());
+        tokio::spawn(async move {
+            for (due, call) in calls {
+                sim.wait_until_due(&due).await;
+                clients::trace_command_call(&name, &call);
+                let Some(made) = run_scheduled_call(&mut client, &call).await else {
+                    sim.fail(format!(
+                        "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, but it is `{call}`"
+                    ));
+                };
+                clients::trace_command_return(&name, &call, &made.shards);
+            }
+        });
+    }
+    tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
+    cfg.finish_test();
+}
+
+/// Runs one call of a schedule, and returns the configuration that it created or read. Returns
+/// `None` if the call cannot be parsed.
+async fn run_scheduled_call(client: &mut Client, call: &str) -> Option<crate::common::Config> {
+    let words: Vec<&str> = call.split_whitespace().collect();
+    let number = |place: usize| words.get(place)?.parse::<u64>().ok();
+    match (words.first().copied()?, words.len()) {
+        ("query", 1) => Some(client.query_newest_config().await),
+        ("join", 2) => {
+            Some(client.join(group(number(1)?, &[&format!("server-{}", words[1])])).await)
+        }
+        ("leave", 2) => Some(client.leave(&[number(1)?]).await),
+        ("move", 3) => Some(client.move_shard(usize::try_from(number(1)?).ok()?, number(2)?).await),
+        _ => None,
+    }
+}
