@@ -73,6 +73,17 @@ impl Network {
         self.shared.changed.notify_waiters();
     }
 
+    /// Like [`Network::delete_server`], but returns a function that puts the same server back.
+    pub fn suspend_server(&self, name: String) -> impl FnOnce() + Send + use<> {
+        let shared = self.shared.clone();
+        let server = shared.lock_state().server_slot_mut(name.clone()).take();
+        shared.changed.notify_waiters();
+        move || {
+            *shared.lock_state().server_slot_mut(name) = server;
+            shared.changed.notify_waiters();
+        }
+    }
+
     /// Makes the network reliable (`true`), or makes it delay and lose some messages (`false`).
     pub fn reliable(&self, yes: bool) {
         self.shared.lock_state().modes.unreliable = !yes;

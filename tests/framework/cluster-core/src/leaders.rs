@@ -42,9 +42,23 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         follower
     }
 
+    /// Like [`Cluster::cut_off_follower`], but clerks and other groups cannot reach the follower
+    /// either, until [`Cluster::catch_up_and_promote`]. A follower of a sharded service may refuse a
+    /// request from its outdated state, and no lab requires the caller to ask another server then.
+    pub async fn isolate_follower(&self) -> usize {
+        let follower = self.cut_off_follower().await;
+        let resume = self.net.suspend_server(self.name(follower));
+        if let Some(server) = &mut self.slots.lock().list[follower].living {
+            server.resume = Some(Box::new(resume));
+        }
+        follower
+    }
+
     /// Connects all servers, lets server `i` catch up, and makes it the leader, so that clients see
     /// its state. Skips the test if it is not elected.
     pub async fn catch_up_and_promote(&self, i: usize) {
+        let resume = self.slots.lock().list[i].living.as_mut().and_then(|it| it.resume.take());
+        resume.into_iter().for_each(|resume| resume());
         for attempt in 0..=PROMOTION_ATTEMPTS_MAX {
             self.connect_all();
             if self.settled_leader().await == Some(i) {

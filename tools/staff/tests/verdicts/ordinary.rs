@@ -154,3 +154,12 @@ fn a_test_of_a_service_names_raft_if_it_delivers_out_of_order() {
     let output = raft.assert_make_fails("test-3B TEST=TestSnapshotRPC3B SEED=1 ARGS=--strict");
     assert_contains_all(&output, &["Raft on server ", "on the apply channel where entry"]);
 }
+
+/// A follower that is cut off would refuse a shard from its outdated state, and the course's clerk
+/// would then leave that follower's group. The set-up of a test must not depend on that.
+#[test]
+fn a_handler_may_refuse_a_foreign_shard_before_it_submits() {
+    assert_stack_is_accepted(
+        "test-4B TEST=TestRestoredStages4B SEED=1 RUNS=16 DESIGN=shard-refuses-early",
+    );
+}

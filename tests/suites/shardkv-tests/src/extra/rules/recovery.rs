@@ -101,7 +101,7 @@ async fn restart_in_transfer_4b(sim: Sim) {
 async fn leader_from_snapshot_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, ALWAYS_SNAPSHOT).await;
     let cluster = &stage.cfg.group(B).cluster;
-    let lagging = cluster.cut_off_follower().await;
+    let lagging = cluster.isolate_follower().await;
     let gid = stage.gid(B);
     stage
         .story

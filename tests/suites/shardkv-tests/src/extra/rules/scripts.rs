@@ -135,6 +135,7 @@ async fn restored_stages_4b(sim: Sim) {
 async fn restore_during_transfer(stage: &Stage, stages: &[TransferStage]) {
     let (Stage { cfg, story, key, keys }, sim) = (stage, stage.cfg.sim());
     let (uninformed, restarts) = ([A, B][sim.variant(2)], sim.variant(4) < 2);
+    story.clear();
     let [mut mover, mut stayer, mut stale] = [(); 3].map(|()| cfg.make_client());
     story.complete("A Put", mover.put(key, OLD)).await;
     story.complete("A Put", stayer.put(keys[B], OLD)).await;
@@ -223,7 +224,9 @@ async fn cut_off_followers(stage: &Stage, is_wanted: bool) -> Option<(usize, usi
     if !is_wanted {
         return None;
     }
-    Some(tokio::join!(biased; one.cut_off_follower(), other.cut_off_follower()))
+    let followers = tokio::join!(biased; one.isolate_follower(), other.isolate_follower());
+    stage.story.add("A follower of each group was cut off.");
+    Some(followers)
 }
 
 /// Makes the `lagging` followers the leaders, or else restarts both groups.

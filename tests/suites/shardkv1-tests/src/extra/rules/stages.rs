@@ -184,8 +184,9 @@ async fn restored_stages_5a(sim: Sim) {
     fixture.tester.end_section();
 }
 
-/// Moves a shard up to `pause`, and gives both groups a leader whose state comes from a snapshot of
-/// that stage. Returns the change and its story.
+/// Starts to move a shard, and stops the controller before the step `pause`. Then makes the leader
+/// of each group restore a snapshot of that state. Returns the change, and sentences that describe
+/// these steps for a failure message.
 async fn move_and_restore(
     fixture: &mut Fixture,
     shard: usize,
@@ -196,7 +197,7 @@ async fn move_and_restore(
     let [one, other] = groups.each_ref().map(|group| &group.cluster);
     let lagging = match restarts {
         true => None,
-        false => Some(tokio::join!(biased; one.cut_off_follower(), other.cut_off_follower())),
+        false => Some(tokio::join!(biased; one.isolate_follower(), other.isolate_follower())),
     };
     let change = fixture.begin_move(shard, pause).await;
     sleep(ANSWER_TIME).await;
