@@ -117,8 +117,8 @@ pub(crate) const SERVICE: &[Milestone] = &[
     },
     Milestone {
         title: "The service is fast and survives restarts",
-        task: "An operation may take 33 ms on average, so it has no time to wait for a heartbeat. \
-               The other official tests combine restarts, partitions and lost messages.",
+        task: "Let Raft send each command at once, so that an operation takes at most 33 ms on \
+               average. After a restart, rebuild the map and the session table from the log.",
         section: "the-service-is-fast-and-survives-restarts",
         rules: &[
             Rule {
@@ -219,7 +219,8 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
     },
     Milestone {
         title: "Snapshots survive every fault",
-        task: "The official tests repeat the earlier faults and the speed test with snapshots.",
+        task: "Keep the service correct and fast with snapshots, through restarts, partitions and \
+               lost messages. Take a snapshot only when it shortens the log.",
         section: "snapshots-survive-every-fault",
         rules: &[],
     },

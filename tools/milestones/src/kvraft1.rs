@@ -102,8 +102,7 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
     },
     Milestone {
         title: "The state machine passes the official tests",
-        task: "Make sure that restarted servers rebuild their state from the log, and pass the \
-               official tests.",
+        task: "Let a restarted server rebuild its state from the log that Raft delivers again.",
         section: "the-state-machine-passes-the-official-tests",
         rules: &[Rule {
             id: "rsm-rebuilds-from-log",
@@ -274,8 +273,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
     },
     Milestone {
         title: "Snapshots pass the official tests",
-        task: "Make sure that a snapshot does not grow with the number of requests, and pass the \
-               official tests.",
+        task: "Keep nothing per request in a snapshot, so that it grows only with the keys.",
         section: "snapshots-pass-the-official-tests",
         rules: &[Rule {
             id: "kvraft1-snapshot-is-small",

@@ -88,8 +88,8 @@ pub(crate) const PUTS: &[Milestone] = &[
     },
     Milestone {
         title: "The server passes the official tests",
-        task: "Make sure that the server keeps nothing per client or request, and pass the \
-               official tests.",
+        task: "Keep nothing per client or request in the server, so that its memory grows only \
+               with the keys.",
         section: "the-server-passes-the-official-tests",
         rules: &[Rule {
             id: "kvsrv1-no-state-per-client",
@@ -177,7 +177,7 @@ pub(crate) const LOCK: &[Milestone] = &[
     },
     Milestone {
         title: "The lock passes the official tests",
-        task: "Check that ten clients can share a lock while the network loses messages at random.",
+        task: "Let only one client hold the lock at a time, whichever messages are lost.",
         section: "the-lock-passes-the-official-tests",
         rules: &[Rule {
             id: "lock-excludes-under-loss",

@@ -212,8 +212,8 @@ pub(crate) const JOBS: &[Milestone] = &[
     },
     Milestone {
         title: "Jobs survive crashing workers",
-        task: "Pass the official tests, which use eight books and kill workers at random. A task \
-               must be reassigned as often as its workers crash.",
+        task: "Reassign a task as often as its workers crash, so that a job finishes while workers \
+               keep dying.",
         section: "the-official-tests",
         rules: &[Rule {
             id: "mr-repeated-crashes",

@@ -194,8 +194,8 @@ pub(crate) const ELECTION: &[Milestone] = &[
     },
     Milestone {
         title: "Seven servers elect leaders",
-        task: "Pass the official tests, in which up to three of seven servers are cut off. Each \
-               election must end within five seconds, even if the votes are split at first.",
+        task: "Spread the election timeouts widely enough that any connected majority of seven \
+               servers elects a leader within five seconds, even after split votes.",
         section: "the-official-tests",
         rules: &[Rule {
             id: "elections-end-in-time",
@@ -405,9 +405,9 @@ pub(crate) const LOG: &[Milestone] = &[
     },
     Milestone {
         title: "Replication is quick and economical",
-        task: "Pass the official tests, which also count RPCs and bytes, and allow ten seconds to \
-               repair fifty conflicting entries. Several threads may call `start` and `get_state` \
-               at once.",
+        task: "Send each new entry at once, but let commands that arrive meanwhile travel \
+               together. Retry at once after a rejection. Make `start` and `get_state` safe to \
+               call from several threads.",
         section: "the-official-tests",
         rules: &[
             Rule {
@@ -533,8 +533,8 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
     },
     Milestone {
         title: "Raft works on an unreliable network",
-        task: "Pass the official tests, in which the servers must keep agreeing while messages are \
-               lost and replies are delayed by up to two seconds.",
+        task: "Keep agreeing while messages are lost and replies are delayed by up to two seconds. \
+               Wait for no reply before the next heartbeat, and limit the entries per request.",
         section: "the-official-tests",
         rules: &[Rule {
             id: "agrees-despite-lost-messages",
@@ -719,8 +719,8 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
     },
     Milestone {
         title: "Snapshots survive crashes and lost messages",
-        task: "Pass the official tests, which combine snapshots with crashes and an unreliable \
-               network. Every server's Raft state must stay below 2000 bytes.",
+        task: "Keep every server's Raft state below 2000 bytes, on followers too, and despite \
+               crashes and lost messages.",
         section: "the-official-tests",
         rules: &[Rule {
             id: "raft-state-stays-small",

@@ -130,9 +130,8 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
     },
     Milestone {
         title: "Every server gives the same answers",
-        task: "A Join or Leave of several groups creates one configuration. The official tests \
-               also use ten clerks at once, crash servers, and compare the next leader's answers \
-               with the earlier ones.",
+        task: "Let a Join or Leave of several groups create one configuration, and let every new \
+               leader give the same answers as the previous one.",
         section: "every-server-gives-the-same-answers",
         rules: &[Rule {
             id: "ctrler-several-groups",

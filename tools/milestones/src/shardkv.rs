@@ -299,8 +299,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "Shards stay available during a change",
         task: "Keep serving the shards that a change does not affect, and serve each new shard as \
-               soon as it arrives, even if another source is down. This is the second challenge. \
-               The other official tests add concurrent clients and lost messages.",
+               soon as it arrives, even if another source is down. This is the second challenge.",
         section: "shards-stay-available-during-a-change",
         rules: &[
             Rule {

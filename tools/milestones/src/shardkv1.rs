@@ -204,8 +204,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     },
     Milestone {
         title: "Moves pass the official tests",
-        task: "Make sure that shards which do not move stay available, and that moved shards leave \
-               the old group's snapshots. Then pass the official tests.",
+        task: "Keep serving the shards that do not move, and drop a moved shard from the old \
+               group's snapshots. A restore must replace every shard.",
         section: "moves-pass-the-official-tests",
         rules: &[
             Rule {
@@ -332,8 +332,8 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
     },
     Milestone {
         title: "Competing controllers pass the official tests",
-        task: "Make sure that every change is completed and no key is lost while controllers are \
-               cut off, replaced and reconnected. Then pass the official tests.",
+        task: "Complete every change that has begun, without losing a key, however often \
+               controllers are cut off, replaced and reconnected.",
         section: "competing-controllers-pass-the-official-tests",
         rules: &[Rule {
             id: "shardkv1-controllers-make-progress",

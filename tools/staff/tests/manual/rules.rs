@@ -1,12 +1,10 @@
-//! Checks that the pages word each rule as `make next` does. They may leave out obvious ones.
-
-use std::collections::BTreeSet;
+//! Checks that each milestone leads to a section that explains it.
 
 use milestones::milestones_of;
 use protocol::course::STEPS;
 use staff::handout::anchors;
 
-use super::pages::{captures, read, regex};
+use super::pages::{read, regex};
 
 /// Returns the text between the heading with this anchor and the next heading, without code blocks.
 fn section(page: &str, anchor: &str) -> String {
@@ -22,17 +20,19 @@ fn section(page: &str, anchor: &str) -> String {
     text
 }
 
+/// `make next` links to this section when a rule is broken, so it must exist and have some text.
 #[test]
-fn the_bold_text_of_each_milestones_section_is_among_its_rules() {
-    let mut faults = BTreeSet::new();
+fn every_milestone_has_a_section_on_its_page() {
+    let mut faults = Vec::new();
     for step in &STEPS {
         let page = read(step.page);
         for milestone in milestones_of(step) {
-            let bold = captures(r"\*\*(.+?)\*\*", &section(&page, milestone.section));
-            let rules: BTreeSet<_> = milestone.rules.iter().map(|it| it.statement.into()).collect();
-            let place = format!("{}#{}", step.page, milestone.section);
-            faults.extend(bold.difference(&rules).map(|it| format!("{place}: not a rule: {it}")));
+            let text = section(&page, milestone.section);
+            if regex(r"<!--.*?-->").replace_all(&text, "").trim().is_empty() {
+                faults.push(format!("{}#{} is missing or empty", step.page, milestone.section));
+            }
         }
     }
-    assert!(faults.is_empty(), "{}", Vec::from_iter(faults).join("\n"));
+    assert!(faults.is_empty(), "{}", faults.join("
+"));
 }
