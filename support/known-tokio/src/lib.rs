@@ -7,11 +7,26 @@
 //! are tracked.
 //!
 //! The timers in [`time`] also differ in one corner case of the paused clock.
+//!
+//! rust-analyzer sees tokio's own items instead of the replacements, so that an editor shows
+//! [tokio's documentation](https://docs.rs/tokio). The compiler always gets the replacements.
 
 #[doc(no_inline)]
 pub use real::*;
+#[cfg(not(rust_analyzer))]
 pub use task::spawn;
 
+mod any_sleep;
+#[cfg(not(rust_analyzer))]
 pub mod task;
 pub mod tasks;
+#[cfg(not(rust_analyzer))]
 pub mod time;
+
+/// tokio's timers.
+#[cfg(rust_analyzer)]
+pub mod time {
+    pub use real::time::*;
+
+    pub use crate::any_sleep::AnySleep;
+}

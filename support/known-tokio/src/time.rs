@@ -14,6 +14,8 @@ use std::{
 #[doc(no_inline)]
 pub use real::time::*;
 
+pub use crate::any_sleep::AnySleep;
+
 /// How many timers of zero length may be set at one instant before time has to pass.
 const ZERO_LENGTH_TIMERS_MAX: u32 = 100;
 
@@ -81,15 +83,6 @@ impl Future for Sleep {
     }
 }
 
-/// This crate's [`Sleep`] or tokio's own. A public function that takes a timer accepts both,
-/// because programs outside this workspace use tokio itself.
-pub trait AnySleep: Future<Output = ()> {
-    /// Returns the instant at which the future will complete.
-    fn deadline(&self) -> Instant;
-    /// Sets a new deadline, whether or not the future has completed.
-    fn reset(self: Pin<&mut Self>, deadline: Instant);
-}
-
 impl AnySleep for Sleep {
     fn deadline(&self) -> Instant {
         Sleep::deadline(self)
@@ -97,16 +90,6 @@ impl AnySleep for Sleep {
 
     fn reset(self: Pin<&mut Self>, deadline: Instant) {
         Sleep::reset(self, deadline);
-    }
-}
-
-impl AnySleep for real::time::Sleep {
-    fn deadline(&self) -> Instant {
-        real::time::Sleep::deadline(self)
-    }
-
-    fn reset(self: Pin<&mut Self>, deadline: Instant) {
-        real::time::Sleep::reset(self, deadline);
     }
 }
 
