@@ -352,7 +352,16 @@ mod tests {
         name: &'static str,
         function: &'static str,
     ) -> TestCase {
-        TestCase { part, name, function, title: "", kind, real_clock: false, early: false }
+        TestCase {
+            part,
+            name,
+            function,
+            title: "",
+            kind,
+            real_clock: false,
+            early: false,
+            white_box: false,
+        }
     }
 
     /// The sample tests from which the tests below select.

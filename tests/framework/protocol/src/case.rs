@@ -71,6 +71,9 @@ pub struct TestCase {
     /// If true, the test takes less than a tenth of a second, so it runs automatically after its
     /// part has passed, and any problems that it finds are reported.
     pub early: bool,
+    /// If true, the test needs the internals of a reference solution, so it cannot check any other
+    /// design.
+    pub white_box: bool,
 }
 
 impl TestCase {

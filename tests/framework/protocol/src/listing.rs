@@ -64,6 +64,9 @@ struct OwnedTestCase {
     kind: TestKind,
     real_clock: bool,
     early: bool,
+    /// Suites of earlier releases lack this field.
+    #[serde(default)]
+    white_box: bool,
 }
 
 impl TestListing {
@@ -97,7 +100,8 @@ impl TestListing {
 impl OwnedTestCase {
     /// Converts this test to a [`TestCase`], whose strings are `'static`, by leaking them.
     fn leak(self) -> TestCase {
-        let OwnedTestCase { part, name, function, title, kind, real_clock, early } = self;
+        let OwnedTestCase { part, name, function, title, kind, real_clock, early, white_box } =
+            self;
         TestCase {
             part: part.leak(),
             name: name.leak(),
@@ -106,6 +110,7 @@ impl OwnedTestCase {
             kind,
             real_clock,
             early,
+            white_box,
         }
     }
 }
@@ -125,6 +130,7 @@ mod tests {
             kind: TestKind::Extra,
             real_clock: true,
             early: false,
+            white_box: true,
         };
         let listing = TestListing::new(true, vec![case]);
         assert_eq!(TestListing::from_json(&listing.to_json()).ok(), Some(listing));

@@ -40,6 +40,12 @@ impl Case {
     pub const fn slow(self) -> Self {
         Self { about: TestCase { early: false, ..self.about }, ..self }
     }
+
+    /// Marks the test as needing the internals of a reference solution. A grading policy then
+    /// includes it only by name.
+    pub const fn white_box(self) -> Self {
+        Self { about: TestCase { white_box: true, ..self.about }, ..self }
+    }
 }
 
 /// Builds a [`Case`] from an async function, so that the function's name is written only once. The
@@ -56,6 +62,7 @@ macro_rules! case {
                 kind: $crate::TestKind::$kind,
                 real_clock: false,
                 early: matches!($crate::TestKind::$kind, $crate::TestKind::Extra),
+                white_box: false,
             },
             start: |sim| Box::pin($function(sim)),
             schedule: None,

@@ -70,7 +70,8 @@ const REFERENCE_ONLY_CASES: [&[Case]; 0] = [];
 /// Returns all tests of Lab 1, in the order of the course's script.
 pub fn cases() -> Vec<Case> {
     let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
-    let real = official.into_iter().chain(REFERENCE_ONLY_CASES.concat()).map(Case::on_real_clock);
+    let white_box = REFERENCE_ONLY_CASES.concat().into_iter().map(Case::white_box);
+    let real = official.into_iter().chain(white_box).map(Case::on_real_clock);
     // These apply to any design. Those that are not `slow` follow every run of the official tests.
     let any_design = extra::cases()
         .into_iter()

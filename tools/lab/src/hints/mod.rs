@@ -149,6 +149,7 @@ impl Hint {
             kind: TestKind::Official,
             real_clock: false,
             early: false,
+            white_box: false,
         }
     }
 }

@@ -36,7 +36,11 @@ use self::{
 
 /// Returns the tests. With another design they can only be skipped, so they run only on request.
 pub(super) fn cases() -> Vec<Case> {
-    CASES.iter().map(|&case| if cfg!(feature = "inside") { case } else { case.slow() }).collect()
+    CASES
+        .iter()
+        .map(|case| case.white_box())
+        .map(|case| if cfg!(feature = "inside") { case } else { case.slow() })
+        .collect()
 }
 
 const CASES: &[Case] = cases! {

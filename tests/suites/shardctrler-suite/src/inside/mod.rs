@@ -22,8 +22,8 @@ pub(super) fn cases() -> Vec<Case> {
 }
 
 const CASES: &[Case] = cases! {
-    "4A" Extra "TestRefusalsStrict4A" invalid_commands_are_refused_4a "Test: bad arguments change nothing (4A)";
-    "4A" Extra "TestLaggingServerStrict4A" lagging_server_4a "Test: a lagging server gets all configurations in a snapshot (4A)";
+    "4A" Extra white_box "TestRefusalsStrict4A" invalid_commands_are_refused_4a "Test: bad arguments change nothing (4A)";
+    "4A" Extra white_box "TestLaggingServerStrict4A" lagging_server_4a "Test: a lagging server gets all configurations in a snapshot (4A)";
 };
 
 /// Skips the test. It replaces each test that needs the reference solution when the feature

@@ -12,8 +12,8 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestToAndFroStrict4B" shards_move_back_and_forth "Test: late and duplicated messages while shards move back and forth, linearizable";
-    "4B" Extra "TestRoughElectionsStrict4B" leader_changes_during_transfers "Test: leaders change in the middle of shard transfers, linearizable";
+    "4B" Extra white_box "TestToAndFroStrict4B" shards_move_back_and_forth "Test: late and duplicated messages while shards move back and forth, linearizable";
+    "4B" Extra white_box "TestRoughElectionsStrict4B" leader_changes_during_transfers "Test: leaders change in the middle of shard transfers, linearizable";
 };
 
 /// Many messages are duplicated, and many are so late that they are obsolete when they arrive.

@@ -11,10 +11,10 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestTwoDirectionsScripted4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";
-    "4B" Extra "TestRotationScripted4B" shards_rotate_through_three_groups "Test: shards are reassigned before they arrive, with a scripted controller";
-    "4B" Extra slow "TestNobodyScripted4B" unassigned_shards "Test: unassigned shards, with a scripted controller";
-    "4B" Extra "TestYourOwnScripted4B" user_defined_script "Test: the script in SHARD_SCRIPT";
+    "4B" Extra white_box "TestTwoDirectionsScripted4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";
+    "4B" Extra white_box "TestRotationScripted4B" shards_rotate_through_three_groups "Test: shards are reassigned before they arrive, with a scripted controller";
+    "4B" Extra white_box slow "TestNobodyScripted4B" unassigned_shards "Test: unassigned shards, with a scripted controller";
+    "4B" Extra white_box "TestYourOwnScripted4B" user_defined_script "Test: the script in SHARD_SCRIPT";
     "4B" Alias "TestSwapStrict4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";
 };
 

@@ -164,7 +164,16 @@ fn listing(lab: &Lab, real_clock: bool) -> TestListing {
         for (name, kind) in extra.chain(official).chain([("TestOther", TestKind::Extra)]) {
             let (name, early) = (&*format!("{name}{}", step.name).leak(), kind == TestKind::Extra);
             let part = step.name;
-            tests.push(TestCase { part, name, function: name, title: "", kind, real_clock, early });
+            tests.push(TestCase {
+                part,
+                name,
+                function: name,
+                title: "",
+                kind,
+                real_clock,
+                early,
+                white_box: false,
+            });
         }
     }
     TestListing::new(true, tests)
