@@ -201,8 +201,10 @@ impl<'a> Planner<'a> {
     /// Returns whether the policy grades this test if it belongs to the assignment.
     fn is_graded(&self, case: &TestCase, layers: &Layers<'_>) -> bool {
         let has_extra_tests = value_or_default(self.file.extra.as_ref());
+        // Every other design skips a white-box test, and would get its points for no work.
+        let is_for_everyone = !case.white_box && !is_my_test(case.name);
         let is_included = matches!(case.kind, TestKind::Official | TestKind::Threaded)
-            || case.kind == TestKind::Extra && has_extra_tests && !is_my_test(case.name)
+            || case.kind == TestKind::Extra && has_extra_tests && is_for_everyone
             || self.sections.of_test(case).is_some();
         is_included && !value_or_default(layers.get(|section| &section.skip))
     }

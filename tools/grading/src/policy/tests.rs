@@ -174,6 +174,22 @@ fn extra_tests_are_graded_if_the_policy_enables_them() {
 }
 
 #[test]
+fn a_white_box_test_is_graded_only_if_the_policy_names_it() {
+    for name in [
+        "one worker",
+        "TestDeposedLeaderStrict3A",
+        "TestRefusalsStrict4A",
+        "TestRotationScripted4B",
+        "TestToAndFroStrict4B",
+    ] {
+        let is_graded =
+            |text: &str| planned_tests(text, None).iter().any(|it| it.case.name == name);
+        assert!(!is_graded("extra = true\n"), "{name}");
+        assert!(is_graded(&format!("[test.'{name}']\npoints = 1\n")), "{name}");
+    }
+}
+
+#[test]
 fn a_stage_of_lab_play_is_never_graded() {
     let policy =
         parse_policy("extra = true\n[test.TestPlay2A]\npoints = 5\n", None).expect("valid");
