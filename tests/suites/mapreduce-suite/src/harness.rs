@@ -281,7 +281,8 @@ impl JobHarness {
     pub fn merged_output_lines(&self) -> Vec<String> {
         let outputs = self.file_names().into_iter().filter(|name| name.starts_with("mr-out"));
         let texts = outputs.map(|name| {
-            fs::read_to_string(self.working_directory().join(name)).expect("outputs can be read")
+            test_folder::read_text(&self.working_directory().join(name))
+                .expect("outputs can be read")
         });
         let mut lines: Vec<String> =
             texts.flat_map(|text| text.lines().map(str::to_owned).collect::<Vec<_>>()).collect();
@@ -493,6 +494,7 @@ fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
         .map(|entry| {
             entry.expect("a directory entry can be read").file_name().to_string_lossy().into_owned()
         })
+        .filter(|name| name.ends_with(".txt"))
         .collect();
     names.sort_unstable();
     let total: u64 =

@@ -26,6 +26,7 @@ use tokio::{
 use super::{
     harness::POLL_INTERVAL, history::split_off_event, interface::SEQUENTIAL,
     panic_verdict::PanicReporter, panics::PanicDetector, started::ProcessHandle,
+    test_folder::read_text,
 };
 
 const LISTEN_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -181,7 +182,7 @@ impl Process {
 
     /// Returns everything written so far to standard output and standard error.
     pub fn output(&self) -> String {
-        fs::read_to_string(self.place.log()).expect("the log can be read")
+        read_text(&self.place.log()).expect("the log can be read")
     }
 }
 

@@ -14,7 +14,7 @@ use super::{
     harness::{JobHarness, describe_first_difference, is_result_file_name},
     interface::{SEQUENTIAL, SOCKET},
     process::Process,
-    test_folder::TestFolder,
+    test_folder::{TestFolder, read_text},
 };
 
 /// The time after which the lab reassigns a task.
@@ -554,7 +554,7 @@ impl SmallJob {
         let mut files_by_key = BTreeMap::new();
         for name in self.result_files() {
             let path = self.rig.working_directory().join(&name);
-            let text = fs::read_to_string(path).unwrap_or_default();
+            let text = read_text(&path).unwrap_or_default();
             for (key, _) in text.lines().filter_map(|line| line.split_once(' ')) {
                 let first = files_by_key.entry(key.to_owned()).or_insert_with(|| name.clone());
                 let outcome = format!("The key `{key}` is in both `{first}` and `{name}`.");

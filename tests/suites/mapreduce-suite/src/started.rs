@@ -1,7 +1,6 @@
 //! Tracks all processes of a test and what they printed and did, for the report of a failure.
 
 use std::{
-    fs,
     path::{Path, PathBuf},
     process::ExitStatus,
     sync::Arc,
@@ -16,6 +15,7 @@ use super::{
     history::{History, ProcessEvent, micros_since_1970},
     interface::{COORDINATOR, SEQUENTIAL, WORKER},
     panics::{self, Panic},
+    test_folder::read_text,
     timeline,
     work::{JobProgress, KnownWorker},
 };
@@ -213,7 +213,7 @@ impl ProcessList {
     pub(super) fn error_messages(&self) -> Vec<String> {
         let mut reasons: Vec<String> = Vec::new();
         for one in self.0.lock().iter().filter(|one| one.end != ExitState::Settled) {
-            let text = fs::read_to_string(&one.log).unwrap_or_default();
+            let text = read_text(&one.log).unwrap_or_default();
             let lines = text.lines().filter_map(|line| line.strip_prefix(ERROR_MESSAGE_PREFIX));
             for reason in lines.map(|line| line.trim_start_matches("the job has failed: ")) {
                 if !reasons.iter().any(|known| known.ends_with(reason)) {
@@ -337,7 +337,7 @@ impl ProcessRecord {
     /// Returns the process's panic or last error in one line. Without one, returns the end of its
     /// output, unless the timeline shows that.
     fn last_message(&self, has_timeline: bool) -> Option<String> {
-        let text = fs::read_to_string(&self.log).ok()?;
+        let text = read_text(&self.log).ok()?;
         match panics::first_panic_in_log(&text) {
             Some(Panic { file, line, message }) => {
                 Some(format!("panicked at {file}:{line}: {}", message.replace('\n', " ")))

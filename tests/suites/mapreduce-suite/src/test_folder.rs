@@ -2,49 +2,67 @@
 
 use std::{
     cmp::Reverse,
-    fs, io,
+    fs::{self, File},
+    io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    time::{Duration, SystemTime},
+    time::SystemTime,
 };
 
-use tempfile::TempDir;
+use tempfile::{NamedTempFile, TempDir};
 
 const FOLDER_PREFIX: &str = "lab-mr-";
 /// An empty file that marks the folder of a failed test.
 const FAILED_MARKER_FILE: &str = "failed";
 /// The number of folders that are kept, so that repeated failures do not fill the disk.
 const KEPT_FOLDERS_MAX: usize = 20;
-/// No test runs for this long, so an older folder without the marker is that of a killed run.
-const ABANDONED_AGE: Duration = Duration::from_secs(15 * 60);
+/// An empty file that a test keeps locked while it runs. The system releases the lock of a killed
+/// run.
+const LOCK_FILE: &str = "lock";
 
 /// A temporary folder. Dropping it removes it, unless [`keep`] was called with its path.
-pub(super) struct TestFolder(TempDir);
+pub(super) struct TestFolder {
+    folder: TempDir,
+    /// This is `None` on a file system without locks, where a killed run's folder stays.
+    _lock: Option<File>,
+}
 
 impl TestFolder {
     pub(super) fn create_in(parent: &Path) -> io::Result<Self> {
         let folder = tempfile::Builder::new().prefix(FOLDER_PREFIX).tempdir_in(parent)?;
         // `make next` kills the runs that it turns out not to need, and they cannot clean up.
-        for other in test_folders_beside(folder.path())? {
-            let is_old = modification_time(&other)
-                .is_some_and(|time| time.elapsed().is_ok_and(|age| age > ABANDONED_AGE));
-            if is_old && !other.join(FAILED_MARKER_FILE).exists() {
-                // A concurrent run may be removing the same folder.
-                fs::remove_dir_all(other).ok();
-            }
+        for other in test_folders_beside(folder.path())?.filter(|other| is_abandoned(other)) {
+            // A concurrent run may be removing the same folder.
+            fs::remove_dir_all(other).ok();
         }
-        Ok(Self(folder))
+        Ok(Self { _lock: create_lock(folder.path()).ok(), folder })
     }
 
     pub(super) fn path(&self) -> &Path {
-        self.0.path()
+        self.folder.path()
     }
 }
 
 impl Drop for TestFolder {
     fn drop(&mut self) {
-        self.0.disable_cleanup(self.path().join(FAILED_MARKER_FILE).exists());
+        self.folder.disable_cleanup(self.path().join(FAILED_MARKER_FILE).exists());
     }
+}
+
+/// Creates and locks the folder's [`LOCK_FILE`]. The file gets that name only when it is locked, so
+/// no other run can take a new folder for an abandoned one.
+fn create_lock(folder: &Path) -> io::Result<File> {
+    let file = NamedTempFile::new_in(folder)?;
+    file.as_file().lock()?;
+    Ok(file.persist(folder.join(LOCK_FILE))?)
+}
+
+/// Returns whether the test of this folder has ended without removing or keeping it.
+fn is_abandoned(folder: &Path) -> bool {
+    let lock = File::open(folder.join(LOCK_FILE));
+    // A test writes the marker before it releases the lock, so the lock must be examined first.
+    lock.is_ok_and(|lock| lock.try_lock_shared().is_ok())
+        && !folder.join(FAILED_MARKER_FILE).exists()
 }
 
 /// Returns this user's test folders that have the same parent as `folder`.
@@ -73,6 +91,11 @@ pub(super) fn keep(folder: &Path) -> io::Result<()> {
         fs::remove_dir_all(old).ok();
     }
     fs::write(folder.join(FAILED_MARKER_FILE), "")
+}
+
+/// Reads a file that the lab's programs have written, which need not be valid UTF-8.
+pub(super) fn read_text(file: &Path) -> io::Result<String> {
+    fs::read(file).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Returns the regular files at any depth below `folder` whose names match, as `find` does.
@@ -106,19 +129,26 @@ mod tests {
         assert_eq!(fs::read_dir(&parent).unwrap().count(), KEPT_FOLDERS_MAX);
     }
 
+    /// After a laptop's sleep, the folder of a running test looks old.
     #[test]
-    fn an_old_folder_is_removed_only_if_it_is_that_of_a_killed_run() {
+    fn only_the_folder_of_a_killed_run_is_removed_however_old_the_others_are() {
         let parent = tempfile::tempdir().unwrap();
-        let folders = ["lab-mr-killed", "lab-mr-failed", "other"].map(|it| parent.path().join(it));
-        for folder in &folders {
-            fs::create_dir(folder).unwrap();
+        let running = TestFolder::create_in(parent.path()).unwrap();
+        let [killed, failed, starting, other] =
+            ["lab-mr-killed", "lab-mr-failed", "lab-mr-starting", "other"]
+                .map(|name| parent.path().join(name));
+        let folders = [&killed, &failed, &starting, &other, running.path()];
+        for folder in folders {
+            fs::create_dir_all(folder).unwrap();
         }
-        keep(&folders[1]).unwrap();
-        for folder in &folders {
-            let long_ago = SystemTime::now() - 2 * ABANDONED_AGE;
-            fs::File::open(folder).unwrap().set_modified(long_ago).unwrap();
+        for folder in [&killed, &failed, &other] {
+            fs::write(folder.join(LOCK_FILE), "").unwrap();
+        }
+        keep(&failed).unwrap();
+        for folder in folders {
+            File::open(folder).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
         }
         TestFolder::create_in(parent.path()).unwrap();
-        assert_eq!(folders.map(|folder| folder.exists()), [false, true, true]);
+        assert_eq!(folders.map(Path::exists), [false, true, true, true, true]);
     }
 }

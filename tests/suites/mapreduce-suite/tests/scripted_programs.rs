@@ -87,6 +87,15 @@ fn a_panic_of_the_coordinator_or_in_an_unwritten_function_fails_the_test() {
 }
 
 #[test]
+fn a_print_that_is_not_utf_8_changes_no_verdict_and_hides_no_error() {
+    let print = r"printf 'caf\351\n'";
+    Run::new("TestWc", &format!("{print}; {WRITE_RESULT}"), print).assert_verdict(true, "");
+    let failing = format!("{print}; echo 'Error: no such task'; exit 1");
+    Run::new("TestWc", &failing, "").assert_verdict(false, "no such task");
+    Run::new("wc", &format!("{print} > mr-out-0"), "").assert_verdict(false, "not the same");
+}
+
+#[test]
 fn the_tests_of_2026_read_the_same_files_as_the_course() {
     let cases = [
         ("TestJobCount", "mr-out-10", true),
