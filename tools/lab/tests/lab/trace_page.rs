@@ -216,6 +216,35 @@ fn the_page_opens_at_the_failure() {
     assert!(!dom.contains("<img"), "text was not escaped, and became HTML");
 }
 
+/// A test that fails at once has its title and its failure at nearly the same place.
+#[test]
+fn no_label_overlaps_that_of_the_failure() {
+    const SCRIPT: &str = r#"<script>
+const labels = [];
+CanvasRenderingContext2D.prototype.fillText = function (text, left) {
+  if (text.includes("LABEL")) labels.push({ text, left, right: left + this.measureText(text).width });
+};
+showWholeRun();
+draw();
+const failure = labels.find(({ text }) => text.includes("FAILURE"));
+document.body.dataset.labels = labels.filter(({ left, right }) => left < failure.right && right > failure.left).length;
+</script></body>"#;
+    let text = format!("LABEL{}", " that is wide".repeat(6));
+    let folder = folder_with_trace(&format!(
+        r#"{TRACE_HEADER}
+{{"t":0,"topic":"LEADER","event":"elected","server":"0","role":"leader","term":1}}
+{{"t":990000,"topic":"TEST","event":"begin","title":"{text}"}}
+{{"t":1000000,"topic":"TEST","event":"failure","why":"{text}","file":"a.rs","line":3}}
+"#
+    ));
+    run_lab_expecting_status(0, &folder, &["view", "run.jsonl"]);
+    let page = folder.path().join("run.html");
+    let html = std::fs::read_to_string(&page).expect("just written");
+    std::fs::write(&page, html.replace("</body>", SCRIPT)).expect("a temporary directory");
+    let Some((dom, _)) = load_page_in_browser(&page, folder.path(), &[]) else { return };
+    assert_eq!(numbers_recorded_by_script(&dom, "labels"), [1], "labels at the failure's place");
+}
+
 /// Invalid files are explained, and exit with status 2.
 #[test]
 fn bad_files_are_refused() {

@@ -296,23 +296,33 @@ function drawRingAroundMark(pen, at, y, colour) {
   pen.lineWidth = 1;
 }
 
-// Draws the events that concern all lanes, each as a labelled vertical line.
+// Draws the events that concern all lanes, each as a vertical line with a label if there is room.
+// The failure always gets its label.
 function drawEventsAcrossAllLanes(pen, range) {
-  let [free, latest] = [-Infinity, -Infinity];
-  for (const at of whole) {
+  const shown = whole.filter((at) => {
     const position = positionOfEvent(at);
-    if (position < range.from || position > range.to || !topicShown[ev.topic[at]] || isFolded(at)) continue;
-    const isFailureEvent = at === data.failure, left = x(position);
+    return position >= range.from && position <= range.to && topicShown[ev.topic[at]] && !isFolded(at);
+  });
+  const labelOf = (at) => {
+    const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width;
+    const from = Math.min(x(positionOfEvent(at)) + 5, view.width - pixelWidth - 6);
+    return { text, from, to: from + pixelWidth + 12 };
+  };
+  const reserved = shown.includes(data.failure) ? labelOf(data.failure) : null;
+  let [free, latest] = [-Infinity, -Infinity];
+  for (const at of shown) {
+    const isFailureEvent = at === data.failure, left = x(positionOfEvent(at));
     if (!isFailureEvent && left < latest + 2) continue;
     latest = left;
     pen.fillStyle = isFailureEvent ? colours.lost : topicColour(topicOf(at));
     pen.fillRect(left - (isFailureEvent ? 1.5 : 0.5), 20, isFailureEvent ? 3 : 1, view.height);
     marksDrawn.push({ x: left, y: 28, at });
-    const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width, from = Math.min(left + 5, view.width - pixelWidth - 6);
-    if (from < free && !isFailureEvent) continue;
+    const { text, from, to } = labelOf(at);
+    const coversFailure = reserved !== null && from < reserved.to && to > reserved.from;
+    if (!isFailureEvent && (from < free || coversFailure)) continue;
     pen.textAlign = "left";
     pen.fillText(text, from, 28);
-    free = from + pixelWidth + 12;
+    free = to;
   }
 }
 
