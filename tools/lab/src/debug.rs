@@ -30,6 +30,10 @@ const DEBUGGER_TARGET_SUBFOLDER: &str = "debugger";
 /// The functions that get breakpoints. A failing run calls the first, and every panic calls the
 /// second.
 const BREAKPOINTS: [&str; 2] = ["simulator::context::Sim::note_failure", "rust_panic"];
+/// The commands that limit how deeply values are printed, because a server's `self` reaches the whole
+/// network. lldb gets a lower limit, because it prints each field on a line of its own.
+const GDB_DEPTH_LIMIT: &str = "set print max-depth 3";
+const LLDB_DEPTH_LIMIT: &str = "settings set target.max-children-depth 2";
 
 /// Replaces this process with the debugger. Returns only if no debugger is started.
 pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
@@ -117,7 +121,7 @@ fn exec_debugger(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io:
                     .iter()
                     .flat_map(|stop| ["-o".to_owned(), format!("breakpoint set --name {stop}")]),
             )
-            .arg("--");
+            .args(["-o", LLDB_DEPTH_LIMIT, "--"]);
     } else {
         command.args([
             "-q",
@@ -125,6 +129,8 @@ fn exec_debugger(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io:
             "set breakpoint pending on",
             "-ex",
             "set print thread-events off",
+            "-ex",
+            GDB_DEPTH_LIMIT,
         ]);
         command
             .args(BREAKPOINTS.iter().flat_map(|stop| ["-ex".to_owned(), format!("break {stop}")]))

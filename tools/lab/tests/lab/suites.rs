@@ -161,6 +161,7 @@ fn the_debugger_is_started_with_the_test_and_seed() {
         &printed,
         &[
             "break simulator::context::Sim::note_failure",
+            "set print max-depth",
             "debug labgob/TestGOB 7",
             "passed (seed 7, ",
         ],
