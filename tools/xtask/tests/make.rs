@@ -325,6 +325,20 @@ fn a_moved_or_copied_workspace_is_rebuilt_once() {
     }
 }
 
+/// In a handout, `cargo test` builds all test programs, and the first of them then calls `make`.
+#[test]
+fn a_move_removes_outdated_suites_but_not_the_programs_of_cargo_test() {
+    let workspace = Workspace::new();
+    workspace.write("src/bin/kvraft-suite.rs", "fn main() {}");
+    let build = "make test-2A && cargo build --bin kvraft-suite && cargo test --no-run --bin lab";
+    workspace.run_shell_command(0, &format!("{build} && cp -Rp . ../moved"));
+    let list = "ls ../moved/target/debug/deps/lab-* | grep -v '[.]o$'";
+    let before = workspace.run_shell_command(0, list);
+    workspace.run_shell_command(0, "make -C ../moved test-2A");
+    assert_eq!(workspace.run_shell_command(0, list), before);
+    assert!(!workspace.root.join("../moved/target/debug/kvraft-suite").exists());
+}
+
 #[test]
 fn a_replacement_crate_is_found_by_folder_or_by_name() {
     let workspace = Workspace::new();
