@@ -12,7 +12,7 @@ use protocol::course::lab_of_crate;
 use tokio::{process::Command, task::spawn_blocking};
 use xtask::{
     cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
-    freshness,
+    compiler_warnings, freshness,
     recording::Recording,
 };
 
@@ -36,20 +36,30 @@ pub fn cargo_build_arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
         .collect()
 }
 
-/// Builds these programs in the workspace at `root`, and returns their folder. Returns `None` if
-/// the build failed, in which case Cargo has printed the errors.
+/// The result of a build that has succeeded.
+#[derive(Debug)]
+pub struct BuiltPrograms {
+    /// The folder of the programs.
+    pub folder: PathBuf,
+    /// The value for [`compiler_warnings::COMPILER_WARNINGS_VARIABLE`].
+    pub compiler_warnings: String,
+}
+
+/// Builds these programs in the workspace at `root`. Returns `None` if the build failed, in which
+/// case Cargo has printed the errors.
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
+pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<BuiltPrograms>> {
     let lock = reveal_hidden_changes(root).await;
     let recording = lock.as_ref().and_then(|_| Recording::start(root));
     let command = cargo_command(root, &cargo_build_arguments(programs));
-    let folder = build_and_return_folder(command).await?;
-    if let Some((recording, folder)) = recording.zip(folder.as_ref()) {
-        recording.finish(folder, programs);
+    let Some(messages) = build_and_return_messages(command).await? else { return Ok(None) };
+    let Some(folder) = folder_of_executables(&messages) else { return Ok(None) };
+    if let Some(recording) = recording {
+        recording.finish(&folder, programs);
     }
-    Ok(folder)
+    Ok(Some(BuiltPrograms { folder, compiler_warnings: compiler_warnings::of_build(&messages) }))
 }
 
 /// Like `build`, but for a copy of a workspace. The copy's crates must have a different version
@@ -84,7 +94,7 @@ pub async fn build_unit_tests(
     let arguments = ["test", "--no-run", "--lib", "--all-features", "--manifest-path", &manifest];
     let mut command = cargo_command(root, &arguments);
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
-    build_and_return_executable(command).await
+    Ok(build_and_return_messages(command).await?.and_then(|messages| last_executable(&messages)))
 }
 
 /// Our large crates that have their own `opt-level` in `Cargo.toml`, each with its parent folder.
@@ -140,9 +150,7 @@ pub async fn build_quietly(
     let output = command.arg(JSON_MESSAGES_FLAG).output().await?;
     let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
     Ok(if output.status.success() {
-        last_executable(&output.stdout)
-            .and_then(|program| Some(program.parent()?.to_owned()))
-            .ok_or_else(errors)
+        folder_of_executables(&output.stdout).ok_or_else(errors)
     } else {
         Err(errors())
     })
@@ -175,13 +183,15 @@ fn cargo_command(root: &Path, arguments: &[&str]) -> Command {
 
 /// Runs a build and returns the folder of its executables.
 async fn build_and_return_folder(command: Command) -> io::Result<Option<PathBuf>> {
-    Ok(build_and_return_executable(command)
-        .await?
-        .and_then(|program| program.parent().map(Path::to_owned)))
+    Ok(build_and_return_messages(command).await?.as_deref().and_then(folder_of_executables))
 }
 
-/// Runs a build and returns the path of the last executable.
-async fn build_and_return_executable(mut command: Command) -> io::Result<Option<PathBuf>> {
+fn folder_of_executables(messages: &[u8]) -> Option<PathBuf> {
+    Some(last_executable(messages)?.parent()?.to_owned())
+}
+
+/// Runs a build, and returns cargo's JSON messages if it succeeds.
+async fn build_and_return_messages(mut command: Command) -> io::Result<Option<Vec<u8>>> {
     // The JSON messages give the paths of the executables. Errors are still rendered as text.
     command.arg(JSON_MESSAGES_FLAG);
     // Use `spawn`, because `output` would capture the errors instead of showing them.
@@ -194,7 +204,7 @@ async fn build_and_return_executable(mut command: Command) -> io::Result<Option<
             )
         })?;
     let output = child.wait_with_output().await?;
-    Ok(if output.status.success() { last_executable(&output.stdout) } else { None })
+    Ok(output.status.success().then_some(output.stdout))
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ use std::{
 };
 
 use runner::{
-    build,
+    build::{self, BuiltPrograms},
     exit::{FAILED, USAGE_ERROR},
     output::{print_line, print_note, report_io_error},
     seed,
@@ -94,9 +94,9 @@ impl WatchState {
             // trigger another build.
             saved.discard_pending_changes();
             print_status("building");
-            if let Some(folder) = build::build(&self.root, &self.programs).await? {
+            if let Some(built) = build::build(&self.root, &self.programs).await? {
                 tokio::select! {
-                    result = self.run_tests_until_failure(&folder) => if let Some(code) = result? { return Ok(code) },
+                    result = self.run_tests_until_failure(&built) => if let Some(code) = result? { return Ok(code) },
                     file = saved.wait_for_change() => {
                         self.print_saved_file_path(&file);
                         continue;
@@ -127,7 +127,8 @@ impl WatchState {
     }
 
     /// Runs tests until one fails. Returns an exit code if no test matches.
-    async fn run_tests_until_failure(&mut self, folder: &Path) -> io::Result<Option<u8>> {
+    async fn run_tests_until_failure(&mut self, built: &BuiltPrograms) -> io::Result<Option<u8>> {
+        let folder = &built.folder;
         let tests = match programs::list_selected_tests(folder, &self.args).await? {
             Ok(tests) => tests,
             Err(error_output) => return Ok(Some(forward_error(&error_output))),
@@ -142,7 +143,7 @@ impl WatchState {
             self.memory.plan_runs(&saved, &tests, self.args.seed.unwrap_or_else(seed::random));
         let (mut skipped, mut warned) = (BTreeSet::new(), BTreeSet::new());
         for run in &runs {
-            let output = programs::run(&self.root, folder, run, self.args.clock.name()).await?;
+            let output = programs::run(&self.root, built, run, self.args.clock.name()).await?;
             let name = format!("{} (seed {})", run.test, run.seed);
             if !self.memory.record_result(run, output.status.success()) {
                 print_line(&format!("FAIL  {name}\n{}", stdout_and_stderr(&output)))?;

@@ -7,7 +7,10 @@ use std::{
 };
 
 use protocol::{Section, course};
-use runner::{exit::FAILED, suites, words::SINGLE_RUN_WARNING_HEADING, workspace::WorkspaceKind};
+use runner::{
+    build::BuiltPrograms, compiler_warnings::COMPILER_WARNINGS_VARIABLE, exit::FAILED, suites,
+    words::SINGLE_RUN_WARNING_HEADING, workspace::WorkspaceKind,
+};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -106,8 +109,14 @@ pub(super) async fn next_milestone(
 }
 
 /// Executes one run. Dropping the future kills it.
-pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> io::Result<Output> {
-    let mut command = lab_command_with_suites(folder)?;
+pub(super) async fn run(
+    root: &Path,
+    built: &BuiltPrograms,
+    run: &Run,
+    clock: &str,
+) -> io::Result<Output> {
+    let mut command = lab_command_with_suites(&built.folder)?;
+    command.env(COMPILER_WARNINGS_VARIABLE, &built.compiler_warnings);
     command.args([
         "test",
         "--runs=1",

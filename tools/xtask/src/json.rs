@@ -30,6 +30,11 @@ impl Json {
         if let Json::String(text) = self.field(key)? { Some(text) } else { None }
     }
 
+    /// Returns the field `key` if it is a whole number that is not negative.
+    pub(crate) fn number(&self, key: &str) -> Option<u64> {
+        if let Json::Literal(text) = self.field(key)? { text.parse().ok() } else { None }
+    }
+
     /// Returns the strings among the elements of the field `key`.
     pub(crate) fn strings(&self, key: &str) -> Vec<String> {
         let text =

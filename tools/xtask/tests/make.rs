@@ -779,6 +779,22 @@ case "$*" in *"--crate-name raft "*) echo "// saved" >>raft/src/lib.rs;; esac"#;
 }
 
 #[test]
+fn lab_gets_the_warnings_about_real_mistakes_in_the_present_code() {
+    let workspace = Workspace::new();
+    let print = r#"fn main() { print!("<{}>", std::env::var("LAB_COMPILER_WARNINGS").unwrap()); }"#;
+    workspace.write("src/main.rs", print);
+    workspace.write("raft/src/lib.rs", "pub async fn Sleep() {}\npub fn tick() { Sleep(); }\n");
+    // The second build compiles nothing.
+    for settings in ["", "", NEW_BUILD_LAYOUT_ENV] {
+        let text = workspace.run_shell_command(0, &format!("{settings} make test-2A 2>/dev/null"));
+        let is_future = text.starts_with("<raft raft/src/lib.rs:2: ") && text.contains("`.await`");
+        assert!(is_future && text.matches("lib.rs").count() == 1, "{text}");
+    }
+    workspace.write("raft/src/lib.rs", "");
+    workspace.assert_exit_code_and_output(0, "make test-2A", "<>");
+}
+
+#[test]
 fn a_note_says_that_the_build_waits_for_another_cargo() {
     let workspace = learners_workspace();
     let lock = File::open(workspace.root.join("target/debug/.cargo-lock")).expect("cargo's lock");

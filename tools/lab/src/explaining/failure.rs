@@ -9,6 +9,7 @@ use std::{
 use diagnosis::{Diagnosis, HistorySubject, TracedFailure, diagnose};
 use protocol::{Clock, Failure, FailureKind, RunRecord, TestKind, course::edition_of, shell};
 use runner::{
+    compiler_warnings,
     failure::{
         fail_line, failure_heading, failure_kind_name, format_failure_message,
         format_failure_report, is_handout_todo_panic, kind_line, step_line,
@@ -138,6 +139,7 @@ impl Report {
         let whole = format_failure_report(job.case.name, failure);
         notes
             .extend(trace.iter().map(|trace| last_events::describe_first_violation(trace, &whole)));
+        notes += &compiler_warnings::lines_for_report(&job.case);
         let cause = diagnosis.as_ref().and_then(|found| found.cause.as_deref());
         let cause = cause.or(failure.stated_cause());
         let has_cause = cause.is_some() || outcome.record.broken_rule.is_some();

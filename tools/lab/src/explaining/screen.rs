@@ -13,7 +13,8 @@ pub(crate) enum Part {
     Places,
     /// The state of each server or process.
     Servers,
-    /// Remarks about the run and its trace, and the first event that violates an invariant.
+    /// Remarks about the run and its trace, the first event that violates an invariant, and the
+    /// compiler's warnings.
     Notes,
     /// The first line of the diagnosis.
     Summary,
