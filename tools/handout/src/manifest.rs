@@ -14,6 +14,13 @@ use crate::{Error, Files, HandoutScope, HandoutStyle, KvraftKind, Lab};
 pub(crate) const PRUNED_TABLES: [&[&str]; 2] =
     [&["workspace", "dependencies"], &["profile", "dev", "package"]];
 
+/// The lints that functions without their bodies set off. Their group, `unused`, must stay on, because
+/// it also warns of real mistakes, such as a future that is never awaited.
+pub(crate) const LINTS_OF_GUIDED_LAB: [&str; 4] =
+    ["dead_code", "unused_imports", "unused_mut", "unused_variables"];
+/// The lints that an empty implementation sets off.
+const LINTS_OF_BLANK_LAB: [&str; 1] = ["dead_code"];
+
 /// Parses one of the files as TOML.
 pub(crate) fn parse(files: &Files, path: &Path) -> Result<DocumentMut, Error> {
     let invalid = |problem: String| Error::Invalid(path.to_owned(), problem);
@@ -162,9 +169,9 @@ fn recorded_field(manifest: &[u8], key: &str) -> Option<String> {
     Some(manifest.get("workspace")?.get("metadata")?.get(key)?.as_str()?.to_owned())
 }
 
-/// Returns the table `lints` for the labs' crates, which is more lenient than the workspace's. The
+/// Returns the table `lints` for a lab's crate, which is more lenient than the workspace's. The
 /// workspace's table stays as it is, because cargo would otherwise compile the framework again.
-pub(crate) fn lints_for_labs(files: &Files) -> Result<Item, Error> {
+pub(crate) fn lints_for_lab(files: &Files, scope: &HandoutScope, lab: Lab) -> Result<Item, Error> {
     let workspace = parse(files, Path::new("Cargo.toml"))?;
     let mut all = Table::new();
     all.set_implicit(true);
@@ -174,12 +181,16 @@ pub(crate) fn lints_for_labs(files: &Files) -> Result<Item, Error> {
         all[tool] = Item::Table(levels.map(|(lint, level)| (lint, level.clone())).collect());
     }
     let lints = &mut all["rust"];
-    // An unwritten lab has much unused code, and those warnings would hide the ones that matter.
-    let allow = [("level", Value::from("allow")), ("priority", Value::from(-1))];
-    lints["unused"] = value(InlineTable::from_iter(allow));
+    let is_students = scope.students_labs().any(|own| own.folder() == lab.folder());
+    let is_blank = is_students && scope.style() == HandoutStyle::Blank;
+    for lint in if is_blank { &LINTS_OF_BLANK_LAB[..] } else { &LINTS_OF_GUIDED_LAB } {
+        lints[lint] = value("allow");
+    }
     // Also allow unnecessary `pub`, because students who design their first crate should not have
     // to think about visibility.
     lints["unreachable_pub"] = value("allow");
+    // The compiler itself advises `let _ =` for a result that does not matter.
+    all["clippy"]["let_underscore_must_use"] = value("allow");
     Ok(Item::Table(all))
 }
 

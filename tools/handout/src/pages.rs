@@ -182,8 +182,8 @@ const GENERAL_ADVICE: &str = "
 To get newer tests, commit your work and run `git pull --no-rebase --ff --no-edit`, or
 [update the workspace](docs/src/start.md#update-a-workspace) if you made it yourself.
 
-The line `unused` in your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that
-nothing calls yet. Delete it when you are done.
+Your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that nothing uses yet.
+When you are done, delete the line `dead_code`, and any lines that begin with `unused`.
 
 Keep your solution private, because courses ask their students not to publish solutions.
 

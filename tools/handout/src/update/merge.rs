@@ -7,7 +7,7 @@ use toml_edit::{DocumentMut, Item, Table, TableLike, Value, table};
 use super::started::StartedHandout;
 use crate::{
     Error, Files,
-    manifest::{PRUNED_TABLES, parse, protect_from_cargo_remove},
+    manifest::{LINTS_OF_GUIDED_LAB, PRUNED_TABLES, parse, protect_from_cargo_remove},
 };
 
 /// Returns whether `path` is a manifest or a lock file.
@@ -70,6 +70,8 @@ pub(super) fn extend_lab_manifest(
         && let Some(lints) = ours.get("lints")
     {
         local["lints"] = lints.clone();
+    } else if started.original.contains_key(path) {
+        update_lints(&mut local, &parse(&started.original, path)?, &ours);
     }
     // They also had the real servers, whose features the provided crates no longer have.
     let features = local.get_mut("features").and_then(Item::as_table_like_mut);
@@ -81,6 +83,26 @@ pub(super) fn extend_lab_manifest(
         });
     }
     Ok(local.to_string().into())
+}
+
+/// Replaces the lints that older handouts set wrongly, unless the student has changed or deleted
+/// their lines.
+fn update_lints(local: &mut DocumentMut, original: &DocumentMut, ours: &DocumentMut) {
+    for (tool, old, successors) in [
+        ("rust", "unused", &LINTS_OF_GUIDED_LAB[..]),
+        ("clippy", "let_underscore_must_use", &["let_underscore_must_use"]),
+    ] {
+        let level =
+            |manifest: &DocumentMut, lint| manifest.get("lints")?.get(tool)?.get(lint).cloned();
+        if !level(local, old).zip(level(original, old)).is_some_and(|(a, b)| is_equal(&a, &b)) {
+            continue;
+        }
+        let Some(lints) = local["lints"][tool].as_table_like_mut() else { continue };
+        lints.remove(old);
+        for (lint, level) in successors.iter().filter_map(|it| Some((it, level(ours, it)?))) {
+            lints.entry(lint).or_insert(level);
+        }
+    }
 }
 
 /// Copies the wanted entries of the table `from` that the table `to` lacks.

@@ -18,6 +18,7 @@
 //! | `page_commands` | tries every command on the pages of a whole course |
 //! | `play` | checks that `make play-2A` follows the student's edits |
 //! | `planted_bugs` | checks that the report of a failed test leads to its cause |
+//! | `warnings` | checks that the compiler warns of real mistakes |
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
 //! | `updated` | builds a workspace of an earlier release after `make update` |
 
@@ -30,6 +31,7 @@ mod play;
 mod released;
 mod results;
 mod updated;
+mod warnings;
 mod workspace;
 
 use std::{
@@ -124,11 +126,14 @@ fn run_selected_checks(folder: &str, mut checks: Vec<Check>) {
 }
 
 /// Type-checks all targets, as a learner's editor does, in a guided handout and in each blank course.
+/// Mistakes go into the last lab, on which the fewest crates depend.
 fn check_all_targets(workspace: &Workspace) {
     let guided = HandoutScope::guided(Lab::SHARDCTRLER, Some("4A")).expect("there is a part 4A");
     for scope in [guided].into_iter().chain(Edition::ALL.map(HandoutScope::course)) {
         workspace.write_handout(&scope);
         workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+        let lab = scope.students_labs().last().expect("a handout has a lab");
+        warnings::check_warnings_about_mistakes(workspace, lab);
     }
 }
 

@@ -8,6 +8,7 @@ use crate::{
     commands::{check_watch, run_make},
     journey::edit_library,
     play::read,
+    warnings::MISTAKES,
     workspace::Workspace,
 };
 
@@ -46,13 +47,19 @@ fn assert_readme_shows(workspace: &Workspace, task: &str) {
     assert_contains_all(task, &lines.collect::<Vec<_>>());
 }
 
-/// Checks that the first task counts as a failed attempt once the code has changed.
+/// Checks that the first task counts as a failed attempt once the code has changed, and that its
+/// report repeats the compiler's warning.
 pub(super) fn check_failed_attempt(workspace: &Workspace, lab: Lab) {
-    edit_library(workspace, lab, |text| text + "// A first attempt.\n");
-    assert_contains_all(&make_next(workspace, lab, 2, &[]), &["not reached yet", "replay: make "]);
+    edit_library(workspace, lab, |text| text + MISTAKES);
+    let warning = format!("compiler warning: {}/src/lib.rs:", lab.folder());
+    let screen = make_next(workspace, lab, 2, &[]);
+    assert_contains_all(&screen, &["not reached yet", "replay: make ", &warning, "`.await`"]);
     let step = lab.course_table_entry().steps().next().expect("every lab has a step");
     let watched = check_watch(workspace, step.name, "SEED=1");
-    assert_contains_all(&watched, &["next is milestone 1 of", milestones_of(step)[0].title]);
+    assert_contains_all(
+        &watched,
+        &["next is milestone 1 of", milestones_of(step)[0].title, &warning],
+    );
 }
 
 /// Checks that a solution whose official tests have passed reaches every milestone.

@@ -13,6 +13,7 @@ use crate::{
     commands::run_make,
     play::copy_solution_into_handout,
     released::{read_files_recursively, unpack},
+    warnings::check_warnings_about_mistakes,
     workspace::{Workspace, make_in, run, setting},
 };
 
@@ -49,6 +50,8 @@ fn check_release(workspace: &Workspace, release: Release) {
         let files = read_files_recursively(folder.path());
         workspace.synchronize_files(files.iter().map(|(path, bytes)| (&**path, &**bytes)), &scope);
         workspace.run_cargo(&["check", "--locked", "--workspace", "--all-targets"]);
+        let last_lab = scope.students_labs().last().expect("a course has labs");
+        check_warnings_about_mistakes(workspace, last_lab);
         if edition == Edition::default() || includes_repetitions() {
             // The last lab runs on the learner's Raft and services.
             let last = scope.steps().pop().expect("a course has steps");
