@@ -2,22 +2,29 @@
 
 use std::path::Path;
 
-use xtask::OFFICIAL_TESTS_PREFIX;
+use xtask::{OFFICIAL_TESTS_PREFIX, text::wrap};
 
-use crate::{Files, HandoutScope};
+use crate::{Error, Files, HandoutScope, official_tests};
 
 /// The file's path in a lab's folder.
 pub(crate) const FILE: &str = "tests/lab.rs";
 
-/// Adds the file to each of the student's labs, with a test for each step that is left to write.
-pub(crate) fn add(files: &mut Files, scope: &HandoutScope) {
+/// Adds the file to each of the student's labs. It has a test for each step, and a module of the
+/// same name with a test for each of the step's official tests.
+pub(crate) fn add(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
     for lab in scope.students_labs() {
-        let steps = scope.steps().into_iter().filter(|step| step.lab() == lab.course_table_entry());
-        let names: Vec<&str> = steps.map(|step| step.name).collect();
-        let mut text = include_str!("cargo-tests.txt").replace("FIRST", names[0]);
-        text.extend(names.iter().map(|name| {
-            format!("\n#[test]\nfn {OFFICIAL_TESTS_PREFIX}{name}() {{\n    assert_passes({name:?});\n}}\n")
-        }));
+        let mut list = String::new();
+        for step in lab.course_table_entry().steps() {
+            list += &format!("    {OFFICIAL_TESTS_PREFIX}{0} {0:?}:\n", step.name);
+            let names = official_tests::of_step(files, step)?.join(" ") + ";";
+            list += &wrap(&names, "        ", "        ", 100);
+        }
+        let first = scope.steps().into_iter().find(|it| it.lab() == lab.course_table_entry());
+        let text = include_str!("cargo-tests.txt")
+            .replace("CRATE", lab.solution_crate_name())
+            .replace("FIRST", first.map_or("", |step| step.name))
+            .replace("LIST\n", &list);
         files.insert(Path::new(lab.folder()).join(FILE), text.into());
     }
+    Ok(())
 }

@@ -9,12 +9,9 @@ use std::path::Path;
 use crate::{
     Error, Files, HandoutScope, Lab,
     features::{TEST_PSEUDO_FEATURE, remove_feature_gated_code},
-    manifest,
+    manifest, official_tests,
     workspace::is_shared_with_reference,
 };
-
-/// The file with which `cargo test` and editors run a suite's official tests.
-const OFFICIAL_TESTS_FILE: &str = "tests/official.rs";
 
 /// Removes the tests and benchmarks of all crates except the labs.
 pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
@@ -27,7 +24,7 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
         }
         files.retain(|path, _| {
             !path.starts_with(&tests) && !path.starts_with(&benches)
-                || path.ends_with(OFFICIAL_TESTS_FILE)
+                || path.ends_with(official_tests::FILE)
         });
         let keeps_unit_tests = is_shared_with_reference(folder) && scope.has_full_guidance();
         if !keeps_unit_tests {

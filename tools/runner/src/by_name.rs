@@ -6,7 +6,9 @@
 
 use std::{env, path::Path, process::Command};
 
-use protocol::{Clock, LIST_ARGUMENT, TestCase, TestKind, TestListing, TraceMode};
+use protocol::{
+    Clock, LIST_ARGUMENT, TestCase, TestKind, TestListing, TraceMode, course::edition_of,
+};
 use tokio::runtime::Builder;
 
 use crate::{
@@ -14,7 +16,7 @@ use crate::{
     order::new_run_spec,
     seed,
     words::{clock_option, repetition_label},
-    workspace,
+    workspace::{self, WorkspaceKind},
 };
 
 /// Defines a `#[test]` for each official test of a suite. The arguments are the suite's program and
@@ -72,13 +74,21 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     }
 }
 
-/// Panics unless `here` lists exactly the program's official tests.
+/// Panics unless `here` lists exactly the program's official tests. In a handout, a suite that the
+/// editions share lists only those of the handout's edition.
 pub fn assert_lists_official_tests(program: &str, here: &[(&str, &str)]) {
     let here: Vec<(&str, String)> = here
         .iter()
         .map(|(part, identifier)| (*part, test_name_from_identifier(identifier)))
         .collect();
-    let cases = cases(program);
+    let mut cases = cases(program);
+    let kind = workspace::find_root().map(|root| WorkspaceKind::of(&root));
+    if let Some(kind) = kind.filter(|kind| *kind != WorkspaceKind::Reference) {
+        let is_own = |case: &TestCase| edition_of(case.part) == kind.edition();
+        if cases.iter().any(is_own) {
+            cases.retain(is_own);
+        }
+    }
     let official = cases.iter().filter(|case| case.kind == TestKind::Official);
     let there: Vec<(&str, String)> =
         official.map(|case| (case.part, case.name.to_owned())).collect();

@@ -10,6 +10,7 @@ use staff::handout::{HandoutScope, Lab};
 use test_support::{assert_contains_all, includes_repetitions, output_to_string};
 
 use crate::{
+    cargo_test::{check_cargo_test_of_blank_raft, check_cargo_test_of_solved_raft},
     commands::{check_watch, run_make},
     milestones, page_commands,
     play::{copy_solution_into_handout, read},
@@ -56,7 +57,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         }
         check_blank_lab(workspace, lab);
         if lab == raft && is_thorough {
-            assert_contains_all(&cargo_test(workspace, lab, 101), &["`make next` says"]);
+            check_cargo_test_of_blank_raft(workspace);
             milestones::check_failed_attempt(workspace, lab);
         }
         check_wrong_signature(workspace, lab);
@@ -68,7 +69,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         pass_tests(workspace, lab);
         milestones::check_solved_lab(workspace, lab);
         if lab == raft && is_thorough {
-            assert_contains_all(&cargo_test(workspace, lab, 0), &["... Passed", " 1 passed; "]);
+            check_cargo_test_of_solved_raft(workspace);
             run_further_tests_of_raft(workspace, lab);
         }
         hand_in_and_grade(workspace, lab);
@@ -147,17 +148,6 @@ fn pass_tests(workspace: &Workspace, lab: Lab) {
         run_make(workspace, 0, &[&target, "SEED=1"]);
     }
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["make hand-in"]);
-}
-
-/// Runs `cargo test` for a lab's first part in the lab's folder, and returns its standard output.
-#[track_caller]
-fn cargo_test(workspace: &Workspace, lab: Lab, code: i32) -> String {
-    let mut cargo = workspace.command(env!("CARGO"));
-    cargo.args(["test", lab.parts()[0]]).current_dir(workspace.folder.join(lab.folder()));
-    let output = cargo.env("SEED", "1").output().expect("cargo can be started");
-    let printed = output_to_string(&output.stdout);
-    assert_eq!(output.status.code(), Some(code), "{printed}{}", output_to_string(&output.stderr));
-    printed
 }
 
 fn run_further_tests_of_raft(workspace: &Workspace, raft: Lab) {

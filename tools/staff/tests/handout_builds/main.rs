@@ -13,6 +13,7 @@
 //! | `workspace` | writes and builds a handout |
 //! | `results` | checks which tests fail, and with which messages |
 //! | `commands` | checks the other commands |
+//! | `cargo_test` | checks that `cargo test` runs the official tests |
 //! | `journey` | does a whole course in one workspace, and hands in each lab |
 //! | `milestones` | checks `make next` during that journey |
 //! | `page_commands` | tries every command on the pages of a whole course |
@@ -22,6 +23,7 @@
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
 //! | `updated` | builds a workspace of an earlier release after `make update` |
 
+mod cargo_test;
 mod commands;
 mod journey;
 mod milestones;
