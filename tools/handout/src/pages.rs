@@ -145,7 +145,8 @@ fn withheld_guidance_paragraph(scope: &HandoutScope) -> String {
 
 /// Returns the end of every task page.
 fn general_advice(scope: &HandoutScope) -> String {
-    GENERAL_ADVICE.to_owned() + &chapters::reading_list(scope)
+    let lab = if scope.is_course() { Lab::RAFT } else { scope.lab() };
+    GENERAL_ADVICE.replace("CRATE", lab.solution_crate_name()) + &chapters::reading_list(scope)
 }
 
 const REQUIREMENTS: &str = "You need Linux or macOS (on Windows, use WSL), \
@@ -177,7 +178,9 @@ another service could reuse. You may copy code from it, or from your own solutio
 ";
 
 const GENERAL_ADVICE: &str = "
-`cargo test` also runs the official tests, and `cargo test --lib` only the unit tests in `src`.
+Set up [your editor](docs/src/start.md#your-editor) first. `cargo test -p CRATE` also runs that lab's
+official tests, and with `--lib` only the unit tests in `src`. In a script, use `make`, because cargo
+succeeds when a name matches no test.
 
 To get newer tests, commit your work and run `git pull --no-rebase --ff --no-edit`, or
 [update the workspace](docs/src/start.md#update-a-workspace) if you made it yourself.

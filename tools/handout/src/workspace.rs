@@ -8,7 +8,7 @@ use std::{
 
 use xtask::files::list_source_entries;
 
-use crate::{HandoutScope, Lab, chapters, modules::Module};
+use crate::{HandoutScope, Lab, chapters, editors, modules::Module};
 
 /// The page that lists the student's commands and the functions to write. Only a handout has it.
 pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
@@ -18,7 +18,6 @@ pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
 const GENERAL_WORKSPACE_FILES: &[&str] = &[
     ".gitattributes",
     ".gitignore",
-    ".vscode/settings.json",
     "Cargo.lock",
     "Cargo.toml",
     "LICENSE",
@@ -97,7 +96,7 @@ fn is_workspace(folder: &Path) -> bool {
 /// Reads the files that are handed out, unchanged. This needs neither git nor a repository.
 pub(crate) fn read(workspace: &Path, scope: &HandoutScope) -> io::Result<Files> {
     let mut files = Files::new();
-    for name in GENERAL_WORKSPACE_FILES {
+    for name in GENERAL_WORKSPACE_FILES.iter().chain(&editors::FILES) {
         if workspace.join(name).is_file() {
             files.insert(name.into(), fs::read(workspace.join(name))?);
         }

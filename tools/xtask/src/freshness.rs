@@ -84,7 +84,8 @@ fn announce_wait_for_other_build(our_lock: &File, build_dir: &Path) {
         }
         thread::sleep(LOCK_POLL_INTERVAL);
     }
-    let note = "note: waiting for another cargo, perhaps your editor's, to finish its build";
+    let note = "note: waiting for another cargo to finish its build; if it is your editor's, see \
+                docs/src/start.md#your-editor";
     writeln!(io::stderr(), "{note}").ok();
 }
 

@@ -800,8 +800,9 @@ fn a_note_says_that_the_build_waits_for_another_cargo() {
     let lock = File::open(workspace.root.join("target/debug/.cargo-lock")).expect("cargo's lock");
     lock.lock().expect("files can be locked");
     let has_note = || {
-        fs::read_to_string(workspace.root.join("notes"))
-            .is_ok_and(|notes| notes.contains("waiting for another cargo"))
+        fs::read_to_string(workspace.root.join("notes")).is_ok_and(|notes| {
+            notes.contains("waiting for another cargo") && notes.contains("#your-editor")
+        })
     };
     thread::scope(|scope| {
         let make = scope.spawn(|| workspace.run_shell_command(0, "make next LAB=2 2>notes"));

@@ -12,7 +12,7 @@ use super::{
     started::{FRAMEWORK_FOLDERS, StartedHandout, is_same},
 };
 use crate::{
-    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, examples, remove_examples,
+    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, editors, examples, remove_examples,
     rules::HAND_IN_PAGE, white_box,
 };
 
@@ -21,15 +21,8 @@ const MY_TESTS_FOLDER: &str = "tests/suites/my-tests";
 const OLD_MY_TESTS_FOLDER: &str = "tests/own-suite";
 
 /// The files that are the student's once they have been edited, because no build depends on them.
-const PERSONAL_FILES: [&str; 7] = [
-    ".gitattributes",
-    ".gitignore",
-    ".ignore",
-    ".vscode/settings.json",
-    "README.md",
-    "STRUCTURE.md",
-    "rustfmt.toml",
-];
+const PERSONAL_FILES: [&str; 6] =
+    [".gitattributes", ".gitignore", ".ignore", "README.md", "STRUCTURE.md", "rustfmt.toml"];
 
 /// Adapts the new handout to what the started one keeps: the course's policy, and labs with another
 /// design than today's reference. Returns notes for the student.
@@ -121,6 +114,9 @@ impl Plan {
                     && !started.original.keys().any(|it| it.starts_with(folder))
             };
             is_in_kept_crate || !FRAMEWORK_FOLDERS.into_iter().any(is_unrecorded)
+        } else if editors::FILES.iter().any(|name| path == Path::new(name)) {
+            // The student may have written such a file before we had one.
+            is_edited
         } else if PERSONAL_FILES.iter().any(|name| path.ends_with(name)) {
             is_edited && original.is_some()
         } else if is_in_lab && path.ends_with(cargo_tests::FILE) {

@@ -26,6 +26,7 @@ pub(super) fn check_programs() -> Vec<CheckResult> {
             "rustup component add clippy",
         )
         .downgrade_to_optional(),
+        check_editor_support(),
         check_linker(),
         check_gnu_make(),
         check_tool_starts("git", "git", "for version control", &install_command("git"))
@@ -64,6 +65,25 @@ fn check_rustc() -> CheckResult {
         "rust",
         format!("{version}, but {RUST_VERSION_MIN} or later is needed"),
         "rustup update stable",
+    )
+}
+
+/// Checks for rust-analyzer and the standard library's sources, which it needs. They are not in
+/// `rust-toolchain.toml`, because a missing component stops cargo on a machine without a network.
+fn check_editor_support() -> CheckResult {
+    let sysroot = first_line_of_output(Command::new("rustc").args(["--print", "sysroot"]));
+    let has_sources =
+        sysroot.is_some_and(|root| Path::new(&root).join("lib/rustlib/src/rust/library").is_dir());
+    let missing = match (version_line(Path::new("rust-analyzer")), has_sources) {
+        (Some(version), true) => return CheckResult::ok("editor", version),
+        (Some(_), false) => "rust-src",
+        (None, true) => "rust-analyzer",
+        (None, false) => "rust-analyzer and rust-src",
+    };
+    CheckResult::missing_optional(
+        "editor",
+        format!("{missing} not found (see docs/src/start.md#your-editor)"),
+        "rustup component add rust-analyzer rust-src",
     )
 }
 
@@ -124,7 +144,11 @@ fn check_tool_starts(what: &'static str, program: &str, purpose: &str, fix: &str
 /// Returns the first line that the program prints for `--version`, or `None` if it cannot be
 /// started or fails.
 fn version_line(program: &Path) -> Option<String> {
-    let output = Command::new(program).arg("--version").stdin(Stdio::null()).output().ok()?;
+    first_line_of_output(Command::new(program).arg("--version"))
+}
+
+fn first_line_of_output(command: &mut Command) -> Option<String> {
+    let output = command.stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     output.status.success().then(|| text.lines().next().unwrap_or_default().to_owned())
 }

@@ -64,6 +64,20 @@ fn assert_check_state_and_fix(text: &str, state: &str, what: &str, fix: &str) {
 const RUSTUP_INSTALL_COMMAND: &str =
     "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
+/// The command that installs what an editor needs.
+const EDITOR_INSTALL_COMMAND: &str = "rustup component add rust-analyzer rust-src";
+
+/// The mock `rustc` answers every question with the path of its sysroot.
+#[test]
+fn an_editor_needs_rust_analyzer_and_the_sources_of_the_standard_library() {
+    let sysroot = tempfile::tempdir().expect("a temporary folder can be made");
+    let programs = [("rustc", &*sysroot.path().to_string_lossy()), ("rust-analyzer", "1.0")];
+    let doctor = || output_to_string(&run_doctor_with_mock_programs(&programs).stdout);
+    assert_check_state_and_fix(&doctor(), "optional", "editor", EDITOR_INSTALL_COMMAND);
+    fs::create_dir_all(sysroot.path().join("lib/rustlib/src/rust/library")).expect("it is ours");
+    assert_check_state_and_fix(&doctor(), "ok", "editor", "");
+}
+
 #[test]
 fn every_check_prints_its_state_and_any_fix() {
     let output = LabRunner::new().run(&["doctor"]);
@@ -95,6 +109,7 @@ fn with_an_empty_path_every_program_is_reported_as_absent() {
     assert_check_state_and_fix(&text, "missing", "make", "install make");
     assert_check_state_and_fix(&text, "optional", "rustfmt", "rustup component add rustfmt");
     assert_check_state_and_fix(&text, "optional", "clippy", "rustup component add clippy");
+    assert_check_state_and_fix(&text, "optional", "editor", EDITOR_INSTALL_COMMAND);
     assert_check_state_and_fix(&text, "optional", "git", "install git");
     assert_check_state_and_fix(&text, "optional", "chromium", "install chromium");
     // The checks that need no other program still pass.

@@ -21,11 +21,15 @@ use xtask::workspace::WorkspaceKind;
 const TRIVIAL_LINE_LENGTH_MAX: usize = 20;
 
 /// The files that may be in the top folder of a handout.
-const TOP_LEVEL_FILES: [&str; 13] = [
+const TOP_LEVEL_FILES: [&str; 17] = [
     ".gitattributes",
     ".gitignore",
+    ".helix/languages.toml",
     ".ignore",
+    ".vscode/launch.json",
     ".vscode/settings.json",
+    ".vscode/tasks.json",
+    ".zed/settings.json",
     "Cargo.lock",
     "Cargo.toml",
     "HANDOUT.md",
@@ -38,10 +42,10 @@ const TOP_LEVEL_FILES: [&str; 13] = [
 ];
 
 /// A handout with its first part and its scope.
-type GeneratedHandout = (&'static str, HandoutScope, Handout);
+pub(super) type GeneratedHandout = (&'static str, HandoutScope, Handout);
 
 /// Returns every possible handout.
-fn all_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
+pub(super) fn all_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
     static ALL: OnceLock<Vec<GeneratedHandout>> = OnceLock::new();
     ALL.get_or_init(generate_all_handouts).iter()
 }

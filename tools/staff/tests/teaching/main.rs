@@ -10,4 +10,5 @@ mod handout;
 mod lab_grade;
 mod lab_handout;
 mod odd_places;
+mod own_tools;
 mod update_handout;

@@ -2,6 +2,7 @@
 
 use std::{fs, path::Path, process::Command};
 
+use protocol::course::Edition;
 use staff::handout::{HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, recorded_scope};
 use tempfile::TempDir;
 use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};
@@ -160,4 +161,42 @@ fn an_update_restores_what_cargo_remove_has_deleted() {
     let ours = handout_of(scope).files().find(|(path, _)| *path == Path::new("Cargo.toml"));
     let ours = String::from_utf8_lossy(ours.expect("it has a manifest").1);
     assert_eq!(shell(folder, "cat Cargo.toml"), ours);
+}
+
+#[test]
+fn a_started_lab_gets_the_new_lints_unless_the_student_has_changed_the_old_line() {
+    const OLD_LINE: &str = r#"unused = { level = "allow", priority = -1 }"#;
+    let old_lints = format!(
+        r#"for lab in raft kvraft shardctrler; do
+            sed -e '/^unused_/d' -e 's/^dead_code.*/{OLD_LINE}/' \
+                -e '/^let_underscore/s/allow/warn/' $lab/Cargo.toml > manifest
+            mv manifest $lab/Cargo.toml
+        done"#
+    );
+    let folder = earlier_handout(HandoutScope::course(Edition::default()), &old_lints);
+    let folder = folder.path();
+    shell(
+        folder,
+        r#"echo '// mine' | tee -a raft/src/lib.rs kvraft/src/lib.rs shardctrler/src/lib.rs
+        sed '/^unused/d' kvraft/Cargo.toml > manifest; mv manifest kvraft/Cargo.toml
+        sed '/^unused/s/-1/-2/' shardctrler/Cargo.toml > manifest; mv manifest shardctrler/Cargo.toml"#,
+    );
+    run_lab_expecting_code(0, &arguments(folder));
+    let lints = |lab| shell(folder, &format!("grep -E '^(dead|unused|let_)' {lab}/Cargo.toml"));
+    let discarding = "let_underscore_must_use = \"allow\"\n";
+    assert_eq!(lints("raft"), lints("shardkv"));
+    assert_eq!(lints("kvraft"), discarding);
+    assert_eq!(lints("shardctrler"), format!("{}\n{discarding}", OLD_LINE.replace("-1", "-2")));
+}
+
+#[test]
+fn an_update_adds_the_editor_files_that_the_student_has_not_written() {
+    let script = "rm -r .helix .zed .vscode/launch.json; echo '// old' >> .vscode/settings.json";
+    let folder = earlier_handout(HandoutScope::blank(Lab::RAFT), script);
+    let folder = folder.path();
+    let own_files = ".helix/languages.toml .vscode/launch.json .vscode/settings.json";
+    shell(folder, &format!("mkdir .helix; echo mine | tee {own_files}"));
+    run_lab_expecting_code(0, &arguments(folder));
+    assert_eq!(shell(folder, &format!("cat {own_files}")), "mine\n".repeat(3));
+    shell(folder, "grep targetDir .zed/settings.json");
 }
