@@ -74,7 +74,7 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
     let mut page = page
         .replace("TASK_PAGE", &lab.task_page())
         .replace("FOLDER", lab.folder())
-        .replace("SUITE", lab.course_table_entry().suite_folder);
+        .replace("SUITE", lab.course_table_entry().interface_folder());
     for part in scope.parts().iter().filter(|_| scope.style() == HandoutStyle::Guided) {
         page +=
             &format!("\n## Part {part}\n\n| file | function | what to do |\n| --- | --- | --- |\n");

@@ -49,7 +49,8 @@ fn the_suggested_reading_order_lists_existing_files_with_correct_line_counts() {
 #[test]
 fn lab_pages_quote_the_test_interface() {
     for lab in Lab::ALL.into_iter().filter(|lab| lab.has_guided_style()) {
-        let source = read(format!("{}/src/interface.rs", lab.course_table_entry().suite_folder));
+        let source =
+            read(format!("{}/src/interface.rs", lab.course_table_entry().interface_folder()));
         let imports = source.rfind("\nuse ").unwrap_or(0);
         let (_, items) = source[imports..].split_once("\n\n").expect("items follow the imports");
         let interface = items.split("\nimpl ").next().unwrap_or_default().trim_end();

@@ -152,8 +152,9 @@ fn dev_dependencies_add_no_features_to_dependencies_of_the_labs() {
 fn ci_runs_all_checks() {
     let ci = read(".ci/run");
     let checks = xtask::targets::SLOW_CHECKS.into_iter().chain(["new-user", "test-tools"]);
-    let missing: Vec<&str> =
-        checks.filter(|check| !ci.split_whitespace().any(|word| word == *check)).collect();
+    let missing: Vec<&str> = checks
+        .filter(|check| !ci.split([' ', '\n', '(', ')']).any(|word| word == *check))
+        .collect();
     assert!(missing.is_empty(), "CI does not run {missing:?}");
 }
 

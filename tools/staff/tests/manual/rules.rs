@@ -33,6 +33,12 @@ fn every_milestone_has_a_section_on_its_page() {
             }
         }
     }
-    assert!(faults.is_empty(), "{}", faults.join("
-"));
+    assert!(
+        faults.is_empty(),
+        "{}",
+        faults.join(
+            "
+"
+        )
+    );
 }

@@ -12,6 +12,7 @@ macro_rules! assert_has_functions {
     };
 }
 
+mod lab_1;
 mod lab_2;
 mod lab_3;
 mod lab_4a;

@@ -3,10 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use mapreduce::{
-    Task,
-    journal::{Entry, Event},
-};
+use super::journal::{Entry, Event, Task};
 
 /// A process that the test has started. The journal identifies it by its PID.
 pub(super) struct KnownWorker {

@@ -6,10 +6,11 @@ use std::{
     time::{Duration, Instant},
 };
 
+use mapreduce_tests::JobHarness;
 use nix::sys::resource::{Resource, getrlimit};
 use simulator::{Case, Sim, cases};
 
-use super::{bad_input::check_refused, exit::ExpectedExit, harness::JobHarness};
+use super::{bad_input::check_refused, exit::ExpectedExit};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "lines as grep has them" input_is_split_into_lines_as_in_grep "*** Starting lines as grep has them test.";

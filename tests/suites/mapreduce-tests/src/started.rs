@@ -6,7 +6,6 @@ use std::{
     sync::Arc,
 };
 
-use mapreduce::journal;
 use nix::sys::signal::Signal;
 use serde_json::{Value, json};
 use simulator::{Lock, Sim};
@@ -14,6 +13,7 @@ use simulator::{Lock, Sim};
 use super::{
     history::{History, ProcessEvent, micros_since_1970},
     interface::{COORDINATOR, SEQUENTIAL, WORKER},
+    journal,
     panics::{self, Panic},
     test_folder::read_text,
     timeline,

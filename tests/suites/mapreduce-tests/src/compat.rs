@@ -4,14 +4,10 @@ use std::{ffi::OsStr, fmt::Display, path::PathBuf, process::ExitStatus, time::Du
 
 use simulator::StepGuard;
 
-use crate::{JobHarness, Process};
+use crate::{Harness, Process, Solution};
 
 #[doc(hidden)]
-#[deprecated(note = "use `JobHarness`")]
-pub type Rig = JobHarness;
-
-#[doc(hidden)]
-impl JobHarness {
+impl<S: Solution> Harness<S> {
     #[deprecated(note = "use `wait_until`")]
     #[track_caller]
     pub fn until(&self, what: &str, condition: impl Fn() -> bool) -> impl Future<Output = ()> {

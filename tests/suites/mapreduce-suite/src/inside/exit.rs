@@ -1,8 +1,7 @@
 //! Checks how a program ended, and says what was expected if it ended in another way.
 
+use mapreduce_tests::{JobHarness, Process};
 use std::process::ExitStatus;
-
-use super::{harness::JobHarness, process::Process};
 
 /// The exit status and the message that a test expects from a program.
 #[derive(Clone, Copy)]

@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
+use mapreduce_tests::JobHarness;
 use simulator::{Case, Sim, cases};
 
-use super::{exit::ExpectedExit, harness::JobHarness};
+use super::exit::ExpectedExit;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "known answers" known_inputs_give_known_results "*** Starting known answers test.";

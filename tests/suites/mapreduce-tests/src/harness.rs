@@ -6,12 +6,12 @@ use std::{
     ffi::OsStr,
     fmt::Display,
     fs,
+    marker::PhantomData,
     os::unix::fs::{MetadataExt, symlink},
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use mapreduce::corpus;
 use protocol::{Failure, Section};
 use simulator::{Sim, StepGuard};
 use tokio::process::Command;
@@ -20,6 +20,7 @@ use super::{
     interface::{COORDINATOR, SEQUENTIAL, WORKER},
     panic_verdict::{PanicRecord, PanicReporter, PanicVerdict},
     process::Process,
+    solution::{Adapter, RegisteredSolution, Solution},
     started::ProcessList,
     test_folder::{self, TestFolder},
 };
@@ -31,11 +32,15 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The seed of the generated input texts.
 const INPUT_TEXT_SEED: u64 = 6824;
 
+/// The harness as the tests use it.
+pub type JobHarness = Harness<RegisteredSolution>;
+
 /// The harness of a MapReduce test: a working directory and everything needed to run jobs in it.
 /// Dropping it removes all its files, unless the test has failed. Each process is killed when its
 /// own handle is dropped.
-pub struct JobHarness {
-    pub(super) sim: Sim,
+pub struct Harness<S> {
+    /// The simulation that runs this test.
+    pub sim: Sim,
     /// Title of the test.
     name: &'static str,
     root: TestFolder,
@@ -46,9 +51,10 @@ pub struct JobHarness {
     started: ProcessList,
     worker_panics: PanicVerdict,
     pub(super) panics: PanicRecord,
+    solution: PhantomData<fn() -> S>,
 }
 
-impl JobHarness {
+impl<S: Solution> Harness<S> {
     /// Sets up the input files and prints the test's title.
     pub fn new(sim: &Sim, name: &'static str) -> Self {
         Self::with_books(sim, name, create_temporary_folder())
@@ -66,7 +72,7 @@ impl JobHarness {
     }
 
     fn with_books(sim: &Sim, name: &'static str, root: TestFolder) -> Self {
-        let (files, real_books) = prepare_input_books(root.path());
+        let (files, real_books) = prepare_input_books(S::adapter(), root.path());
         Self { files, real_books, ..Self::in_folder(sim, name, root) }
     }
 
@@ -91,6 +97,7 @@ impl JobHarness {
             started,
             worker_panics,
             panics: PanicRecord::default(),
+            solution: PhantomData,
         }
     }
 
@@ -426,13 +433,13 @@ fn prints_script_lines(sim: &Sim) -> bool {
 }
 
 /// Returns whether this is the name of a job's output file.
-pub(super) fn is_result_file_name(name: &str) -> bool {
+pub fn is_result_file_name(name: &str) -> bool {
     let number = name.strip_prefix("mr-out-").and_then(|number| number.parse::<u32>().ok());
     number.is_some_and(|number| name == format!("mr-out-{number}"))
 }
 
 /// Converts command-line arguments to owned strings.
-pub(super) fn to_owned_arguments(arguments: &[&str]) -> Vec<String> {
+pub fn to_owned_arguments(arguments: &[&str]) -> Vec<String> {
     arguments.iter().copied().map(str::to_owned).collect()
 }
 
@@ -477,17 +484,13 @@ fn programs_directory() -> PathBuf {
 
 /// Puts the books in `root`. They are generated, unless `CORPUS` names a folder. Returns their
 /// paths relative to a subdirectory of `root`, and whether their results are known.
-fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
-    let workspace = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .ancestors()
-        .nth(3)
-        .expect("this crate is in the workspace");
+fn prepare_input_books(adapter: &dyn Adapter, root: &Path) -> (Vec<String>, bool) {
     let chosen = env::var_os("CORPUS")
         .filter(|folder| !folder.is_empty())
-        .map(|folder| workspace.join(folder));
+        .map(|folder| adapter.workspace().join(folder));
     match chosen {
         Some(folder) => link_books(&folder, root),
-        None => corpus::generate(root, INPUT_TEXT_SEED).expect("books can be written"),
+        None => adapter.generate_books(root, INPUT_TEXT_SEED).expect("books can be written"),
     }
     let mut names: Vec<String> = fs::read_dir(root)
         .expect("the new directory can be listed")
@@ -499,7 +502,7 @@ fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
     names.sort_unstable();
     let total: u64 =
         names.iter().map(|name| fs::metadata(root.join(name)).map_or(0, |file| file.len())).sum();
-    let first = fs::read_to_string(root.join(corpus::BOOKS[0].0)).unwrap_or_default();
+    let first = fs::read_to_string(root.join("pg-being_ernest.txt")).unwrap_or_default();
     let real = total == 3_301_104 && first.contains("The Importance of Being Earnest");
     (names.iter().map(|name| format!("../{name}")).collect(), real)
 }

@@ -8,9 +8,8 @@ use std::{
 };
 
 use mapreduce::journal::{self, Event};
+use mapreduce_tests::JobHarness;
 use simulator::{Case, Sim, cases};
-
-use super::harness::JobHarness;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "options agree" options_do_not_change_results "*** Starting options agree test.";

@@ -7,14 +7,10 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
+use mapreduce_tests::{JobHarness, Process, interface::SOCKET, to_owned_arguments};
 use simulator::{Case, Sim, cases};
 
-use super::{
-    exit::ExpectedExit,
-    harness::{JobHarness, to_owned_arguments},
-    interface::SOCKET,
-    process::Process,
-};
+use super::exit::ExpectedExit;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "bad arguments" bad_arguments "*** Starting bad arguments test.";

@@ -7,12 +7,11 @@ use mapreduce::{
     Address, Task,
     rpc::{CoordinatorClient, Order, Report},
 };
+use mapreduce_tests::{JobHarness, Process, interface::SOCKET};
 use nix::sys::signal::Signal;
 use rand::RngExt;
 use simulator::{Case, Sim, cases};
 use tarpc::context;
-
-use super::{harness::JobHarness, interface::SOCKET, process::Process};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "kill workers" kill_workers "*** Starting kill workers test.";

@@ -3,16 +3,12 @@
 
 use std::{collections::BTreeMap, fs, os::unix::fs::symlink, process::Command, time::Duration};
 
+use mapreduce_tests::{JobHarness, Process, is_result_file_name, to_owned_arguments};
 use nix::sys::signal::Signal;
 use rand::{RngExt, rngs::SmallRng};
 use simulator::{Case, Sim, cases};
 
-use super::{
-    bad_input::REFUSAL_TIME_MAX,
-    exit::ExpectedExit,
-    harness::{JobHarness, is_result_file_name, to_owned_arguments},
-    process::Process,
-};
+use super::{bad_input::REFUSAL_TIME_MAX, exit::ExpectedExit};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "chained jobs" chained_jobs "*** Starting chained jobs test.";

@@ -3,16 +3,12 @@
 
 use std::{ffi::OsString, fs, os::unix::ffi::OsStringExt, time::Duration};
 
+use mapreduce_tests::{JobHarness, interface::SOCKET, to_owned_arguments};
 use nix::sys::signal::Signal;
 use simulator::{Case, Sim, cases};
 use tokio::{io::AsyncWriteExt, net::UnixListener};
 
-use super::{
-    bad_input::check_refused,
-    exit::ExpectedExit,
-    harness::{JobHarness, to_owned_arguments},
-    interface::SOCKET,
-};
+use super::{bad_input::check_refused, exit::ExpectedExit};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "few descriptors" job_completes_with_few_file_descriptors "*** Starting few descriptors test.";

@@ -1,0 +1,50 @@
+//! The tests of Lab 1: each test of the course's script, and cases that the script does not cover.
+//! They run real processes in real time.
+//!
+//! [`JobHarness`] provides the books, a working directory, and the programs to run there. Each
+//! running program is a [`Process`].
+//!
+//! This crate must not depend on any lab, so that an edit does not recompile it. It starts the
+//! programs listed in [`interface`] and reads their files. Start reading at `official.rs`, then
+//! `harness.rs`.
+
+mod compat;
+mod elsewhere;
+mod extra;
+mod finished_files;
+mod harness;
+mod history;
+pub mod interface;
+mod journal;
+mod lossy_link;
+mod official;
+mod official_crash;
+mod panic_verdict;
+mod panics;
+mod process;
+mod small_job;
+mod solution;
+mod spring_2026;
+mod started;
+mod test_folder;
+mod timeline;
+mod work;
+
+pub use harness::{Harness, JobHarness, is_result_file_name, to_owned_arguments};
+pub use process::Process;
+pub use solution::{Adapter, RegisteredSolution, Solution, register};
+
+use protocol::TestCase;
+use simulator::Case;
+
+/// Returns the tests of Lab 1, in the order of the course's script. They run on the
+/// [`RegisteredSolution`].
+pub fn cases() -> Vec<Case> {
+    let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
+    let real = official.into_iter().map(Case::on_real_clock);
+    // These apply to any design. Those that are not `slow` follow every run of the official tests.
+    let any_design = extra::cases()
+        .into_iter()
+        .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..case });
+    real.chain(any_design).collect()
+}
