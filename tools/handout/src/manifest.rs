@@ -68,7 +68,9 @@ pub(crate) fn adapt_workspace(
     omitted: &[String],
 ) {
     // Cargo warns about profiles for crates that do not exist.
-    remove_keys(&mut manifest["profile"]["dev"]["package"], omitted);
+    for profile in ["dev", "grade"] {
+        remove_keys(&mut manifest["profile"][profile]["package"], omitted);
+    }
     let workspace = &mut manifest["workspace"];
     remove_keys(&mut workspace["dependencies"], omitted);
     if let Some(members) = workspace["members"].as_array_mut() {

@@ -114,7 +114,11 @@ fn build_without_broken_labs(
     part: &str,
     names: &[&str],
 ) -> Result<BuiltPrograms> {
-    let build = BuildConfiguration::new(request)?;
+    let needed = || labs_selected_by(part).flat_map(|lab| lab.prerequisites().chain([lab]));
+    let mut build = BuildConfiguration::new(request)?;
+    if request.target.starts_with("soak-") {
+        build.optimise_labs(needed());
+    }
     let is_course = matches!(WorkspaceKind::current(), WorkspaceKind::Course(_));
     if !is_course || !names.contains(&MY_TESTS_SUITE) {
         return build.build_programs(names);
@@ -125,8 +129,7 @@ fn build_without_broken_labs(
         print_to_stderr(
             "note: building my-tests again, without the labs that this part does not need",
         );
-        let needed = labs_selected_by(part).flat_map(|lab| lab.prerequisites().chain([lab]));
-        let features: Vec<_> = needed
+        let features: Vec<_> = needed()
             .filter(|lab| **lab != course::FOUNDATION)
             .map(|lab| format!("{MY_TESTS_SUITE}/{}", lab.my_tests_feature()))
             .collect();

@@ -5,6 +5,7 @@
 // each call.
 #![allow(unsafe_code)]
 
+#[path = "../../../labgob/tests/zoo/mod.rs"]
 mod zoo;
 
 use std::alloc::{GlobalAlloc, Layout, System};
