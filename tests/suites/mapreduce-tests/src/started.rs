@@ -42,7 +42,7 @@ pub(super) struct ProcessList(Arc<Lock<Vec<ProcessRecord>>>);
 
 struct ProcessRecord {
     program: String,
-    /// The name in all messages, in the timeline and of the log, such as `worker 2`.
+    /// The process's name, such as `worker 2`. Messages, the timeline and its log file use it.
     name: String,
     pid: i32,
     log: PathBuf,

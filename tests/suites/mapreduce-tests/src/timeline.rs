@@ -74,7 +74,8 @@ impl Timeline<'_> {
         self.events.push(fields);
     }
 
-    /// Adds the events of a process. Its calls go to `coordinator`, unless another has got them.
+    /// Adds the events of a process. A call that no process has received is shown as sent to
+    /// `coordinator`.
     fn add_process(&mut self, process: &str, events: &[ProcessEvent], coordinator: &str) {
         let (mut requests, mut last_reduce) = (HashMap::new(), None::<usize>);
         for event @ ProcessEvent { at, name, fields } in events {

@@ -17,8 +17,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// polls for the next configuration, which is 100 ms in the course.
 const PAUSE_BETWEEN_CHANGES: Duration = Duration::from_millis(50);
 
-/// How long a client may wait, apart from delayed messages. No outage lasts longer than a second,
-/// and no group needs this long to recover from two.
+/// How long a call may take, not counting the time for which its messages are delayed. An injected
+/// outage lasts at most a second, so this leaves a group ample time to recover from two of them.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Goal: a shard arrives complete, exactly once, and with its session table.

@@ -23,8 +23,8 @@ use crate::running::{
 /// The time between the starts of two runs that are not needed yet. A run needs the CPU mostly at
 /// its start.
 const START_INTERVAL: Duration = Duration::from_millis(100);
-/// No such run is started while more threads per core want to run. Workers that poll without a
-/// pause would otherwise starve each other.
+/// A run is started early only while the machine has at most this many runnable threads per core.
+/// Workers that poll without a pause would otherwise starve each other.
 const RUNNABLE_THREADS_PER_CORE_MAX: usize = 5;
 
 /// A test and a seed.

@@ -240,8 +240,8 @@ async fn second_report(sim: Sim) {
 }
 
 /// Goal: a map task that two workers report counts only once.
-/// Method: two workers are paused in the only two map tasks, and two more when those tasks are
-/// reassigned. The first and third resume, and the others are replaced.
+/// Method: the job has two map tasks, and each is given to two workers in turn, which are paused.
+/// Both workers of one task resume and report it. New workers must still run the other task.
 /// Error: the coordinator counts reports instead of finished tasks, and so reduces too early.
 async fn second_map_report(sim: Sim) {
     let mut job = SmallJob::start(&sim, "second map report", &texts(2), Timeout::Usual).await;
