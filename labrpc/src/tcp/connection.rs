@@ -16,7 +16,10 @@ use tarpc::{
     RequestName,
     client::{self, Channel, RpcError},
 };
-use tokio::{sync::Mutex, time::Instant};
+use tokio::{
+    sync::{Mutex, OwnedMutexGuard},
+    time::Instant,
+};
 
 use super::CALL_MAX;
 use crate::{
@@ -36,6 +39,10 @@ pub(super) struct Packet {
     pub(super) offset: u64,
     pub(super) is_last: bool,
     pub(super) bytes: Bytes,
+    /// The last piece of a large request carries the connection's `large_request_lock`. The lock is
+    /// therefore released when the piece has been written, or will never be.
+    #[serde(skip)]
+    _turn: Option<OwnedMutexGuard<()>>,
 }
 
 impl RequestName for Packet {
@@ -68,8 +75,8 @@ pub(super) struct Connection {
     channel: Channel<Packet, Bytes>,
     silent_since: Arc<std::sync::Mutex<Option<Silence>>>,
     progress: LastProgress,
-    /// Held while a large request is being sent, so that the pieces of two requests do not
-    /// interleave.
+    /// Held while a large request is being sent. The pieces of two requests must not interleave,
+    /// because the listener joins pieces by their offsets alone.
     large_request_lock: Arc<Mutex<()>>,
 }
 
@@ -137,11 +144,12 @@ impl Connection {
             offset: offset as u64,
             is_last,
             bytes,
+            _turn: None,
         };
         if bytes.len() <= UNSPLIT_BYTES_MAX {
             return self.send_packet(packet(0, bytes, true)).await;
         }
-        let mut large_request_lock = Some(self.large_request_lock.lock().await);
+        let turn = self.large_request_lock.clone().lock_owned().await;
         let last = bytes.split_off((bytes.len() - 1) / PIECE_BYTES * PIECE_BYTES);
         let pieces = (0..bytes.len()).step_by(PIECE_BYTES);
         let pieces =
@@ -153,14 +161,7 @@ impl Connection {
             answer?;
             self.progress.record_now();
         }
-        let mut answer = pin!(self.send_packet(packet(bytes.len(), last, true)));
-        poll_fn(|context| {
-            let answer = answer.as_mut().poll(context);
-            // The first poll has queued the last piece, so the next large request may start.
-            large_request_lock.take();
-            answer
-        })
-        .await
+        self.send_packet(Packet { _turn: Some(turn), ..packet(bytes.len(), last, true) }).await
     }
 
     async fn send_packet(&self, packet: Packet) -> Result<Bytes, RpcError> {
