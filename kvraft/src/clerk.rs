@@ -7,7 +7,7 @@ use tarpc::{client::RpcError, context};
 
 use crate::{
     machine::StateMachine,
-    service::{Reply, ServiceEnd},
+    service::{Reply, ServiceEnd, assert_intact, assert_loggable},
     session::{ClientId, Request, Serial},
 };
 
@@ -33,13 +33,10 @@ pub struct Clerk<S: StateMachine> {
 impl<S: StateMachine> Clerk<S> {
     /// Creates a client. `servers` holds one endpoint per server, in any order.
     pub fn new(servers: &[End]) -> Self {
-        Clerk {
-            group: Group::new(servers.iter().map(|end| end.client().attended()).collect()),
-            identity: Identity::new(),
-        }
+        let ends = servers.iter().map(|end| end.client().attended().strict());
+        Clerk { group: Group::new(ends.collect()), identity: Identity::new() }
     }
 
-    // lab: 3A
     /// Executes a command on the service exactly once, and returns its output. Retries forever.
     ///
     /// # Panics
@@ -51,16 +48,21 @@ impl<S: StateMachine> Clerk<S> {
     /// not after this clerk's next call has taken effect. The clerk can be used again. Calling
     /// `submit` again is a new call, so the command may then be executed twice.
     pub async fn submit(&mut self, command: S::Command) -> S::Output {
-        // A log entry holds the command in an `Option`, which adds one level of nesting.
-        labgob::check_readable::<Option<S::Command>>(&Some(&command))
-            .unwrap_or_else(|error| panic!("this command cannot be logged: {error}"));
+        assert_loggable::<S>(&command);
+        let output = self.send_until_answered(command).await;
+        assert_intact::<S>(&output);
+        output
+    }
+
+    // lab: 3A
+    /// Sends a command to the servers until one of them returns its output. Every attempt must
+    /// carry the same request, so that the command is executed exactly once.
+    async fn send_until_answered(&mut self, command: S::Command) -> S::Output {
         let request = self.identity.request(command);
         loop {
             if let Some(output) =
                 self.group.ask_all(|server| send_request_once::<S>(server, &request)).await
             {
-                labgob::check_received(&output)
-                    .unwrap_or_else(|error| panic!("this output cannot be trusted: {error}"));
                 return output;
             }
             tokio::time::sleep(ROUND_PAUSE).await;

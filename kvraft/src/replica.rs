@@ -1,13 +1,12 @@
 //! One server's copy of the state machine, and the decision when to take a snapshot of it.
 
-use labgob::{DecodeError, Decoder, VariantDigest};
+use labgob::{DecodeError, Decoder};
 use raft::Persister;
 
 use crate::machine::StateMachine;
 
-/// The largest snapshot that is restored on trial before it is saved. The trial needs a second
-/// state machine, so it would double the memory that a large state needs.
-const TRIAL_SNAPSHOT_BYTES_MAX: usize = 64 << 10;
+/// A function that appends a snapshot of a state machine to a buffer.
+pub(crate) type WriteSnapshot<S> = fn(&mut S, &mut Vec<u8>);
 
 /// A state machine together with its storage.
 pub(crate) struct Replica<S> {
@@ -19,8 +18,8 @@ pub(crate) struct Replica<S> {
     pub(crate) applied_bytes: usize,
     /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,
-    /// Creates a state machine into which a snapshot can be restored on trial.
-    pub(crate) new_machine: Option<fn() -> S>,
+    /// Calls [`StateMachine::snapshot`]. A [`Server`](crate::Server) adds checks to it.
+    pub(crate) write_snapshot: WriteSnapshot<S>,
 }
 
 impl<S: StateMachine> Replica<S> {
@@ -37,7 +36,7 @@ impl<S: StateMachine> Replica<S> {
             raft_state_bytes_max,
             applied_bytes: 0,
             snapshot_bytes: 0,
-            new_machine: None,
+            write_snapshot: |machine, out| machine.snapshot(out),
         };
         if !snapshot.is_empty() {
             replica.install_snapshot(&snapshot);
@@ -85,11 +84,8 @@ impl<S: StateMachine> Replica<S> {
         if !self.snapshot_is_due(bytes_max) {
             return None;
         }
-        let capacity = self.snapshot_bytes + self.snapshot_bytes / 4;
-        let snapshot = encode_snapshot(&self.machine, capacity, self.new_machine);
         self.applied_bytes = 0;
-        self.snapshot_bytes = snapshot.len();
-        Some(snapshot)
+        Some(self.encode_snapshot())
     }
 
     // lab: 3B, helper
@@ -101,6 +97,14 @@ impl<S: StateMachine> Replica<S> {
         self.applied_bytes >= bytes_max / 4 && self.persister.raft_state_size() >= bytes_max / 4 * 3
     }
 
+    /// Returns a snapshot of the state machine.
+    fn encode_snapshot(&mut self) -> Vec<u8> {
+        let mut snapshot = Vec::with_capacity(self.snapshot_bytes + self.snapshot_bytes / 4);
+        (self.write_snapshot)(&mut self.machine, &mut snapshot);
+        self.snapshot_bytes = snapshot.len();
+        snapshot
+    }
+
     /// Reports the state machine's size to a storage with a size limit. The lab's storage has none.
     pub(crate) fn report_size(&self) {
         #[cfg(feature = "programs")]
@@ -110,36 +114,8 @@ impl<S: StateMachine> Replica<S> {
     }
 }
 
-// lab: 3B, helper
 /// Restores `machine` from a snapshot, of which no byte may be left over.
-fn restore(machine: &mut impl StateMachine, snapshot: &[u8]) -> Result<(), DecodeError> {
+pub(crate) fn restore(machine: &mut impl StateMachine, snapshot: &[u8]) -> Result<(), DecodeError> {
     let mut decoder = Decoder::new(snapshot);
     machine.restore(&mut decoder).and_then(|()| decoder.finish())
-}
-
-// lab: 3B, helper
-/// Returns a snapshot of `machine`. If it is small, first restores it on trial into a state machine
-/// from `new_machine`.
-///
-/// # Panics
-/// Panics if the trial fails, because the snapshot would replace a log that is still readable.
-pub(crate) fn encode_snapshot<S: StateMachine>(
-    machine: &S,
-    capacity: usize,
-    new_machine: Option<fn() -> S>,
-) -> Vec<u8> {
-    let encode = |machine: &S| {
-        let mut snapshot = Vec::with_capacity(capacity);
-        let ((), variants) =
-            VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut snapshot));
-        (snapshot, variants)
-    };
-    let (snapshot, variants) = encode(machine);
-    if let Some(new_machine) = new_machine.filter(|_| snapshot.len() <= TRIAL_SNAPSHOT_BYTES_MAX) {
-        const UNREADABLE: &str = "this service has written a snapshot that it cannot read";
-        let mut trial = new_machine();
-        restore(&mut trial, &snapshot).expect(UNREADABLE);
-        variants.check_decoded::<S>(encode(&trial).1).expect(UNREADABLE);
-    }
-    snapshot
 }

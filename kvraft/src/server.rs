@@ -1,9 +1,17 @@
 //! A server for any service. It combines Raft, the replicated state machine, the session table and
 //! the RPC handlers.
 
+use labgob::VariantDigest;
 use raft::{Persister, Raft, RaftEnd, ServerId};
 
-use crate::{machine::StateMachine, rsm::Rsm, service::create_rpc_service, session::ExactlyOnce};
+use crate::{
+    machine::StateMachine, replica::restore, rsm::Rsm, service::create_rpc_service,
+    session::ExactlyOnce,
+};
+
+/// The largest snapshot that is restored on trial before it is saved. The trial needs a second
+/// state machine, so it would double the memory that a large state needs.
+const TRIAL_SNAPSHOT_BYTES_MAX: usize = 64 << 10;
 
 /// A server. Clones are handles to the same server.
 pub struct Server<S: StateMachine> {
@@ -30,7 +38,7 @@ impl<S: StateMachine + Default> Server<S> {
         raft_state_bytes_max: Option<usize>,
     ) -> Server<S> {
         let server = Self::start_with(peers, me, persister, raft_state_bytes_max, S::default());
-        server.rsm.shared.lock_replica().new_machine = Some(|| ExactlyOnce::new(S::default()));
+        server.rsm.shared.lock_replica().write_snapshot = write_snapshot_with_trial;
         server
     }
 }
@@ -45,6 +53,10 @@ impl<S: StateMachine> Server<S> {
         machine: S,
     ) -> Server<S> {
         let rsm = Rsm::make(peers, me, persister, raft_state_bytes_max, ExactlyOnce::new(machine));
+        rsm.shared.lock_replica().write_snapshot = |machine, out| {
+            drop_unreadable_outputs(machine);
+            machine.snapshot(out);
+        };
         Server { rsm }
     }
 
@@ -66,5 +78,41 @@ impl<S: StateMachine> Server<S> {
     /// Stops the server. See [`Rsm::kill`].
     pub fn kill(&self) {
         self.rsm.kill();
+    }
+}
+
+// --- Checks that keep an unreadable snapshot from replacing the log. The lab does not need them. ---
+
+/// Removes the outputs that labgob could not read back from the session table. One of them would
+/// make the whole snapshot unreadable. Their requests become outdated, so that no retry executes
+/// them again, and the client's next request still counts as new.
+fn drop_unreadable_outputs<S: StateMachine>(machine: &mut ExactlyOnce<S>) {
+    for (serial, output) in machine.sessions.last.values_mut() {
+        // The outer `Option` stands for the table's own level of nesting.
+        if output.is_some()
+            && labgob::check_readable::<Option<Option<S::Output>>>(&Some(&*output)).is_err()
+        {
+            (*serial, *output) = (serial.saturating_add(1), None);
+        }
+    }
+}
+
+/// Writes a snapshot into the empty buffer `out`. If it is small, restores it on trial.
+///
+/// # Panics
+/// Panics if the trial fails.
+fn write_snapshot_with_trial<S: StateMachine + Default>(
+    machine: &mut ExactlyOnce<S>,
+    out: &mut Vec<u8>,
+) {
+    const UNREADABLE: &str = "this service has written a snapshot that it cannot read";
+    drop_unreadable_outputs(machine);
+    let ((), written) = VariantDigest::of_values_encoded_by(|| machine.snapshot(out));
+    if out.len() <= TRIAL_SNAPSHOT_BYTES_MAX {
+        let mut trial = ExactlyOnce::new(S::default());
+        restore(&mut trial, out).expect(UNREADABLE);
+        let mut again = Vec::with_capacity(out.len());
+        let ((), restored) = VariantDigest::of_values_encoded_by(|| trial.snapshot(&mut again));
+        written.check_decoded::<ExactlyOnce<S>>(restored).expect(UNREADABLE);
     }
 }

@@ -66,3 +66,23 @@ async fn handle_request<S: StateMachine>(
 fn reply_from_output<T>(output: Option<T>) -> Reply<T> {
     output.map_or(Reply::NotLeader, Reply::Done)
 }
+
+/// Checks a command before a clerk sends it. The servers would refuse it forever if it were
+/// unreadable.
+///
+/// # Panics
+/// Panics if labgob could not read the command back from the log.
+pub fn assert_loggable<S: StateMachine>(command: &S::Command) {
+    // A log entry holds the command in an `Option`, which adds one level of nesting.
+    labgob::check_readable::<Option<S::Command>>(&Some(command))
+        .unwrap_or_else(|error| panic!("this command cannot be logged: {error}"));
+}
+
+/// Checks an output that a clerk has received.
+///
+/// # Panics
+/// Panics if labgob has decoded another enum variant than the server encoded.
+pub fn assert_intact<S: StateMachine>(output: &S::Output) {
+    labgob::check_received(output)
+        .unwrap_or_else(|error| panic!("this output cannot be trusted: {error}"));
+}

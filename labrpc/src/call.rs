@@ -11,14 +11,14 @@ use std::{
     task::{self, Poll},
 };
 
-use futures::future::BoxFuture;
+use futures::{FutureExt, future::BoxFuture};
 use labgob::fields::Contents;
 use tarpc::context::Context;
 use tokio::{runtime::Handle, sync::oneshot, task::JoinHandle};
 
 use crate::{
     observer::{Listener, record_given_up},
-    server::Server,
+    server::{Server, reply_or_panic},
     tasks::{self, Watched},
 };
 
@@ -47,7 +47,7 @@ impl Call {
         &mut self,
         to: &Server,
         name: Arc<str>,
-    ) -> Watched<BoxFuture<'static, Vec<u8>>> {
+    ) -> Watched<impl Future<Output = Vec<u8>> + Unpin + use<>> {
         let bytes = mem::take(&mut self.bytes);
         let is_observed = self.listener.is_some() || crate::observer::is_tracing_enabled();
         let shown = is_observed.then(|| {
@@ -63,7 +63,7 @@ impl Call {
                 panic_here_and_in_caller(format!("labrpc: {problem}"))
             })
         });
-        tasks::watched_handler(handler, name)
+        tasks::watched_handler(handler.map(reply_or_panic), name)
     }
 
     /// Returns a duplicate of this request that has no caller. The duplicate's `name` is `None`,

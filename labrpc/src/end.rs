@@ -121,7 +121,7 @@ impl End {
 
     /// Returns a typed client end for one tarpc service.
     pub fn client<Req, Resp>(&self) -> ClientEnd<Req, Resp> {
-        ClientEnd { end: self.clone(), is_attended: false, types: PhantomData }
+        ClientEnd { end: self.clone(), is_attended: false, is_strict: false, types: PhantomData }
     }
 
     fn server_name(&self) -> Option<String> {
@@ -144,12 +144,14 @@ pub struct ClientEnd<Req, Resp> {
     end: End,
     /// Whether each call runs in its caller's task. See [`ClientEnd::attended`].
     is_attended: bool,
+    /// Whether an unreadable reply causes a panic over TCP too. See [`ClientEnd::strict`].
+    is_strict: bool,
     types: PhantomData<fn(Req) -> Resp>,
 }
 
 impl<Req, Resp> Clone for ClientEnd<Req, Resp> {
     fn clone(&self) -> Self {
-        ClientEnd { end: self.end.clone(), is_attended: self.is_attended, types: PhantomData }
+        ClientEnd { end: self.end.clone(), ..*self }
     }
 }
 
@@ -171,6 +173,14 @@ impl<Req, Resp> ClientEnd<Req, Resp> {
     #[must_use]
     pub fn attended(self) -> Self {
         ClientEnd { is_attended: true, ..self }
+    }
+
+    /// Makes a call over TCP panic if its reply cannot be encoded or decoded, as a call on the
+    /// simulated network does. This suits a client that would otherwise retry forever. By default
+    /// such a reply counts as lost, so that a faulty peer cannot stop a server.
+    #[must_use]
+    pub fn strict(self) -> Self {
+        ClientEnd { is_strict: true, ..self }
     }
 
     /// Returns the name of the server that this end is connected to, for events and reports.
@@ -215,9 +225,10 @@ where
     /// The only error is [`no_answer`].
     ///
     /// # Panics
-    /// Panics if the request cannot be encoded or the reply cannot be decoded. On the simulated
-    /// network, also panics if the server cannot decode the request or encode the reply. As in the
-    /// course's labrpc, these are programming errors, which a retry would only repeat.
+    /// Panics if the request cannot be encoded. On the simulated network, also panics if the server
+    /// cannot decode the request, or the reply cannot be encoded or decoded. As in the course's
+    /// labrpc, these are programming errors, which a retry would only repeat. For TCP, see
+    /// [`ClientEnd::strict`].
     ///
     /// # Cancel safety
     /// Once the future has been polled, dropping it does not withdraw the request. The handler may
@@ -254,7 +265,8 @@ where
             #[cfg(feature = "tcp")]
             Transport::Real(transport) => {
                 drop(request);
-                return crate::tcp::decode_reply(transport.call(&service, context, bytes).await);
+                let reply = transport.call(&service, context, bytes).await;
+                return crate::tcp::decode_reply(reply, self.is_strict);
             }
         };
         let reply = reply.ok_or_else(no_answer)?;

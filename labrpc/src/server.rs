@@ -21,17 +21,13 @@ use crate::call::panic_here_and_in_caller;
 /// it.
 type UnencodedReplySender = Option<oneshot::Sender<Box<dyn Contents + Send>>>;
 
+/// A running handler. It returns the encoded reply, or explains why the reply cannot be encoded.
+pub(crate) type Handler = BoxFuture<'static, Result<Vec<u8>, String>>;
+
 /// A function that starts the handler for a request to the named service, or explains why the
 /// request cannot be decoded.
 type StartHandlerFn = Box<
-    dyn Fn(
-            &str,
-            Context,
-            Vec<u8>,
-            UnencodedReplySender,
-        ) -> Result<BoxFuture<'static, Vec<u8>>, String>
-        + Send
-        + Sync,
+    dyn Fn(&str, Context, Vec<u8>, UnencodedReplySender) -> Result<Handler, String> + Send + Sync,
 >;
 
 /// An object whose methods can be called remotely: a `#[tarpc::service]`, with the code that
@@ -74,14 +70,13 @@ impl Service {
                 Ok(Box::pin(answer.map(move |response| {
                     let response =
                         response.unwrap_or_else(|e| panic!("labrpc: {label} failed: {e}"));
-                    let reply = labgob::encode(&response).unwrap_or_else(|e| {
-                        panic_here_and_in_caller(format!("labrpc: bad reply of {label}: {e}"))
-                    });
+                    let reply = labgob::encode(&response)
+                        .map_err(|e| format!("bad reply of {label}: {e}"))?;
                     if let Some(shown) = shown {
                         // The receiver is gone if the call has already failed.
                         shown.send(Box::new(response)).ok();
                     }
-                    reply
+                    Ok(reply)
                 })))
             }),
         }
@@ -96,7 +91,9 @@ impl Service {
         Service {
             name: CATCH_ALL_SERVICE_NAME.into(),
             tag: None,
-            handler: Box::new(move |service, _, bytes, _| Ok(pass_on(service, bytes))),
+            handler: Box::new(move |service, _, bytes, _| {
+                Ok(pass_on(service, bytes).map(Ok).boxed())
+            }),
         }
     }
 }
@@ -156,22 +153,32 @@ impl Server {
         &self,
         service: &str,
         context: Context,
-        mut request: Vec<u8>,
+        request: Vec<u8>,
     ) -> Result<BoxFuture<'static, Vec<u8>>, String> {
+        Ok(self.dispatch_foreign(service, context, request)?.map(reply_or_panic).boxed())
+    }
+
+    /// Like [`Server::try_dispatch`], but a reply that cannot be encoded causes no panic.
+    pub(crate) fn dispatch_foreign(
+        &self,
+        service: &str,
+        context: Context,
+        mut request: Vec<u8>,
+    ) -> Result<Handler, String> {
         if let Some(tag) = self.find_service(service).and_then(|found| found.tag) {
             tag.replace(&mut request);
         }
         self.dispatch(service, context, request, None)
     }
 
-    /// Like [`Server::try_dispatch`], but for a request from this process.
+    /// Like [`Server::dispatch_foreign`], but for a request from this process.
     pub(crate) fn dispatch(
         &self,
         service: &str,
         context: Context,
         request: Vec<u8>,
         shown: UnencodedReplySender,
-    ) -> Result<BoxFuture<'static, Vec<u8>>, String> {
+    ) -> Result<Handler, String> {
         self.count.fetch_add(1, Ordering::Relaxed);
         let Some(found) = self.find_service(service) else {
             let known: Vec<_> = self.services.iter().map(|s| &*s.name).collect();
@@ -179,4 +186,9 @@ impl Server {
         };
         (found.handler)(service, context, request, shown)
     }
+}
+
+/// Returns the reply of a [`Handler`]. If it could not be encoded, panics here and in the caller.
+pub(crate) fn reply_or_panic(reply: Result<Vec<u8>, String>) -> Vec<u8> {
+    reply.unwrap_or_else(|problem| panic_here_and_in_caller(format!("labrpc: {problem}")))
 }

@@ -3,6 +3,7 @@
 
 use std::{
     future::poll_fn,
+    io::ErrorKind,
     pin::pin,
     sync::{Arc, MutexGuard, PoisonError},
     time::Duration,
@@ -30,6 +31,11 @@ use crate::{
 /// The tag of every message. It is explicit, because two builds that speak the same protocol may
 /// define their types in different modules.
 pub(super) const MESSAGE_TAG: Tag = Tag::new("labrpc message");
+
+/// The kind of error with which a server reports that its handler has run, but the reply cannot be
+/// encoded. It refuses a request with any other kind. Only this kind survives the trip, because tarpc
+/// writes a kind's number as a signed integer and reads it as an unsigned one, and this number is 0.
+pub(super) const UNENCODABLE_REPLY: ErrorKind = ErrorKind::NotFound;
 
 /// An encoded request, or one piece of a large one, with the name of its service.
 #[derive(Debug, Serialize, Deserialize)]

@@ -14,8 +14,8 @@ use tokio::{
 };
 
 use super::{
-    BACK_OFF_MAX, Party,
-    connection::{Connection, UNSPLIT_BYTES_MAX},
+    BACK_OFF_MAX, CallFailure, Party,
+    connection::{Connection, UNENCODABLE_REPLY, UNSPLIT_BYTES_MAX},
     greeting,
 };
 use crate::frames::Wire;
@@ -73,21 +73,28 @@ impl ServerConnections {
         self.name.as_ref().unwrap_or(&self.address)
     }
 
-    /// Sends a request once, and waits for the reply. Returns `None` if there is no reply.
-    pub(crate) async fn call(self: &Arc<Self>, service: &str, bytes: Vec<u8>) -> Option<Vec<u8>> {
+    /// Sends a request once, and waits for the reply.
+    pub(crate) async fn call(
+        self: &Arc<Self>,
+        service: &str,
+        bytes: Vec<u8>,
+    ) -> Result<Vec<u8>, CallFailure> {
         let lane = self.connection_slot_for(bytes.len());
         if let Some(connection) = self.get_or_connect(lane).await {
             match connection.call(service, bytes.into()).await {
-                Ok(bytes) => return Some(bytes.into()),
+                Ok(bytes) => return Ok(bytes.into()),
+                Err(RpcError::Server(error)) if error.kind == UNENCODABLE_REPLY => {
+                    return Err(CallFailure::UnreadableReply(error.detail));
+                }
                 Err(RpcError::Server(refusal)) => {
                     tracing::warn!("{} refuses {service}: {refusal}", self.server_name());
                 }
-                Err(RpcError::DeadlineExceeded) => return None,
+                Err(RpcError::DeadlineExceeded) => return Err(CallFailure::NoReply),
                 Err(_) => lane.lock().await.discard_connection(&connection),
             }
         }
         tokio::time::sleep(BACK_OFF_MIN).await;
-        None
+        Err(CallFailure::NoReply)
     }
 
     /// Large requests use a separate connection, so that a heartbeat never waits behind a snapshot.
@@ -191,7 +198,7 @@ mod tests {
         let (start, failures) = (Instant::now(), 3);
         *link.small.lock().await =
             ConnectionSlot { connection: None, failures, not_before: Some(start + SECOND) };
-        assert_eq!(link.call("Echo", Vec::new()).await, None);
+        assert_eq!(link.call("Echo", Vec::new()).await, Err(CallFailure::NoReply));
         assert_eq!(
             link.small.lock().await.failures,
             failures,

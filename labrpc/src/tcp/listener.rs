@@ -20,7 +20,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
     Party,
-    connection::{MESSAGE_TAG, Packet},
+    connection::{MESSAGE_TAG, Packet, UNENCODABLE_REPLY},
     greeting,
 };
 use crate::{
@@ -195,9 +195,9 @@ async fn handle_packet(
     } else {
         request.extend_from_slice(&bytes);
     }
-    let handler = server.try_dispatch(&service, context, request).map_err(refused)?;
+    let handler = server.dispatch_foreign(&service, context, request).map_err(refused)?;
     let reply = tokio::spawn(handler).await.map_err(|error| refused(error.to_string()))?;
-    Ok(reply.into())
+    reply.map(Bytes::from).map_err(|problem| ServerError::new(UNENCODABLE_REPLY, problem))
 }
 
 fn is_disconnect(error: &(dyn std::error::Error + 'static)) -> bool {

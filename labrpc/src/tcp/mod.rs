@@ -81,6 +81,14 @@ pub const BACK_OFF_MAX: Duration = Duration::from_millis(500);
 /// equals the longest time that the labs' clerks wait for a reply.
 pub const GREETING_MAX: Duration = Duration::from_secs(4);
 
+/// The reason why a call has no result.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum CallFailure {
+    NoReply,
+    /// The handler has run, but its reply cannot be encoded or decoded, for the given reason.
+    UnreadableReply(String),
+}
+
 /// The means by which a real server's calls are delivered.
 #[derive(Clone)]
 pub(crate) enum Transport {
@@ -97,18 +105,20 @@ impl Transport {
         service: &str,
         context: Context,
         request: Vec<u8>,
-    ) -> Option<Vec<u8>> {
+    ) -> Result<Vec<u8>, CallFailure> {
         match self {
             Transport::Tcp(link) => link.call(service, request).await,
             Transport::Routed(route) => {
-                let end::Transport::Real(transport) = route().await?.0 else {
+                let end::Transport::Real(transport) = route().await.ok_or(CallFailure::NoReply)?.0
+                else {
                     panic!("labrpc: a route must not lead to a simulated network")
                 };
                 Box::pin(transport.call(service, context, request)).await
             }
             Transport::Local(server) => {
                 let handler = server.dispatch(service, context, request, None);
-                Some(handler.unwrap_or_else(|problem| panic!("labrpc: {problem}")).await)
+                let reply = handler.unwrap_or_else(|problem| panic!("labrpc: {problem}")).await;
+                reply.map_err(CallFailure::UnreadableReply)
             }
         }
     }
@@ -257,17 +267,26 @@ async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
     Ok(stream)
 }
 
-/// Decodes a reply. A reply that cannot be decoded comes from an incompatible program, and counts
-/// as lost.
+/// Decodes a reply. An unreadable reply counts as lost, unless the end
+/// [`is_strict`](crate::ClientEnd::strict).
 pub(crate) fn decode_reply<Resp: DeserializeOwned>(
-    reply: Option<Vec<u8>>,
+    reply: Result<Vec<u8>, CallFailure>,
+    is_strict: bool,
 ) -> Result<Resp, RpcError> {
-    let mut reply = reply.ok_or_else(no_answer)?;
-    Tag::of::<Resp>().replace(&mut reply);
-    labgob::decode(&reply).map_err(|error| {
-        tracing::warn!("cannot decode a reply: {error}");
-        no_answer()
-    })
+    let problem = match reply {
+        Ok(mut reply) => {
+            Tag::of::<Resp>().replace(&mut reply);
+            match labgob::decode(&reply) {
+                Ok(reply) => return Ok(reply),
+                Err(error) => format!("cannot decode a reply: {error}"),
+            }
+        }
+        Err(CallFailure::UnreadableReply(problem)) => problem,
+        Err(CallFailure::NoReply) => return Err(no_answer()),
+    };
+    assert!(!is_strict, "labrpc: {problem}");
+    tracing::warn!("{problem}");
+    Err(no_answer())
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 
 use std::{mem, pin::pin, time::Duration};
 
+use kvraft::service::{assert_intact, assert_loggable};
 use labrpc::{AttemptTimer, ClientEnd, End, Server, Service};
 use tarpc::{RequestName, context};
 
@@ -63,7 +64,7 @@ impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
     /// Creates a client from one endpoint per server.
     pub fn new(servers: &[End]) -> Self {
         GroupClerk {
-            servers: servers.iter().map(|end| end.client().attended()).collect(),
+            servers: servers.iter().map(|end| end.client().attended().strict()).collect(),
             leader: 0,
             timer: AttemptTimer::new(REPLY_TIMEOUT, REPLY_TIMEOUT_MAX),
         }
@@ -85,17 +86,14 @@ impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
     /// If the future is dropped, the command may still be executed. `request` records this as an
     /// unanswered attempt, so it can be submitted again.
     pub async fn try_submit(&mut self, request: &mut Request<S::Command>) -> Option<S::Output> {
-        // A log entry holds the command in an `Option`, which adds one level of nesting.
-        labgob::check_readable::<Option<S::Command>>(&Some(&request.command))
-            .unwrap_or_else(|error| panic!("this command cannot be logged: {error}"));
+        assert_loggable::<S>(&request.command);
         for index in (self.leader..self.servers.len()).chain(0..self.leader) {
             // The attempt counts as unanswered from the start, because this future may be dropped.
             let had_unanswered_attempt = mem::replace(&mut request.has_unanswered_attempt, true);
             let attempt = pin!(self.servers[index].ask(context::current(), &request.command));
             let reply = self.timer.wait_for(attempt, |reply| matches!(reply, Ok(Some(_)))).await;
             if let Some(Ok(Some(output))) = reply {
-                labgob::check_received(&output)
-                    .unwrap_or_else(|error| panic!("this output cannot be trusted: {error}"));
+                assert_intact::<S>(&output);
                 request.has_unanswered_attempt = had_unanswered_attempt;
                 self.leader = index;
                 return Some(output);

@@ -24,7 +24,7 @@ use tokio::{sync::oneshot, task::JoinHandle};
 use self::replies::ReplySweeper;
 use crate::{
     machine::StateMachine,
-    replica::{Replica, encode_snapshot},
+    replica::Replica,
     rsm::{NotLeader, Shared},
     session::{ClientId, Serial},
     waiting::{AnswerReceiver, WaitingCallers},
@@ -169,10 +169,12 @@ impl<T> WaitingCallers<T> {
 
 impl<S: StateMachine> Shared<S> {
     /// Encodes `copy`, which is the state at `index`, and returns when that snapshot is on disk.
-    async fn save_snapshot(self: Arc<Self>, persister: Persister, index: Index, copy: S) {
-        let new_machine = self.lock_replica().new_machine;
+    async fn save_snapshot(self: Arc<Self>, persister: Persister, index: Index, mut copy: S) {
+        let write_snapshot = self.lock_replica().write_snapshot;
         let encode = move || {
-            Bytes::from(encode_snapshot(&copy, copy.bytes().unwrap_or_default(), new_machine))
+            let mut snapshot = Vec::with_capacity(copy.bytes().unwrap_or_default());
+            write_snapshot(&mut copy, &mut snapshot);
+            Bytes::from(snapshot)
         };
         let snapshot = persister.run_blocking(encode).await;
         self.raft.save_snapshot(index, snapshot).await;
