@@ -68,16 +68,26 @@ pub async fn idle_timeout_with<T>(
     .await
 }
 
+/// The number of attempts in a row that callers must cancel before the server counts as silent. One
+/// is not enough, because it may have begun just before its caller's deadline.
+const CANCELLED_ATTEMPTS_MAX: u32 = 2;
+
 /// The timeout for a client's attempts at a request. With a fixed timeout, a client whose replies
 /// always take a little longer would never get one. This timeout doubles after every second attempt
 /// that exceeds it, and returns to its initial value as soon as an answer arrives within that time.
 /// A single timeout changes nothing, because it usually means that one server is down.
+///
+/// A caller whose own deadline is shorter than this timeout cancels every attempt at a silent
+/// server, and would never try another one. So after two cancelled attempts in a row, the next
+/// attempt times out before it has begun.
 #[derive(Debug)]
 pub struct AttemptTimer {
     initial: Duration,
     longest: Duration,
     /// The number of attempts that have timed out since the last prompt answer.
     timeouts: u32,
+    /// The number of attempts that have begun since one last ended.
+    unfinished_attempts: u32,
     /// All attempts share this timer. Resetting a timer is almost free, whereas creating one per
     /// attempt would make a put about 7 % slower.
     timer: Option<Pin<Box<Sleep>>>,
@@ -86,7 +96,7 @@ pub struct AttemptTimer {
 impl AttemptTimer {
     /// Creates a timer whose timeout starts at `initial`, and never exceeds `longest`.
     pub fn new(initial: Duration, longest: Duration) -> Self {
-        AttemptTimer { initial, longest, timeouts: 0, timer: None }
+        AttemptTimer { initial, longest, timeouts: 0, unfinished_attempts: 0, timer: None }
     }
 
     /// Returns the timeout of the next attempt.
@@ -105,11 +115,18 @@ impl AttemptTimer {
         attempt: Pin<&mut impl Future<Output = T>>,
         is_answer: impl FnOnce(&T) -> bool,
     ) -> Option<T> {
+        if self.unfinished_attempts == CANCELLED_ATTEMPTS_MAX {
+            self.unfinished_attempts = 0;
+            return None;
+        }
         let timeout = self.timeout();
         // Read the clock only if there is something to reset, which is rare.
         let start = (self.timeouts > 0).then(Instant::now);
         let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(timeout)));
-        let Some(result) = idle_timeout_with(timer.as_mut(), timeout, attempt).await else {
+        self.unfinished_attempts += 1;
+        let result = idle_timeout_with(timer.as_mut(), timeout, attempt).await;
+        self.unfinished_attempts = 0;
+        let Some(result) = result else {
             self.timeouts = self.timeouts.saturating_add(1);
             return None;
         };

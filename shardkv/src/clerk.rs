@@ -10,6 +10,7 @@ use kvraft::{
 use labrpc::End;
 use shardctrler::Config;
 use tarpc::{client::RpcError, context};
+use tokio::time::{sleep, timeout};
 
 use crate::{
     directory::{EndpointCache, MakeEnd, ServerRpcClient},
@@ -21,15 +22,20 @@ use crate::{
 /// How long to wait before asking the controller for a newer configuration, as in the course.
 const CONFIG_QUERY_PAUSE: Duration = Duration::from_millis(100);
 
+/// How long a call waits for the controller before it tries the shard's last known owner.
+const EARLY_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
+
 /// A client. It makes one call at a time, and retries forever.
 pub struct Clerk {
     controller: shardctrler::Clerk,
     directory: Arc<EndpointCache>,
     /// The newest configuration that this clerk has fetched. It is refreshed only when a group
-    /// rejects a request or does not reply.
+    /// rejects a request, or does not reply in time.
     config: Config,
     groups: HashMap<Vec<String>, Group<ServerRpcClient>>,
     identity: Identity,
+    /// Whether the next call begins with a query to the controller.
+    queries_first: bool,
 }
 
 impl Clerk {
@@ -42,6 +48,7 @@ impl Clerk {
             config: Config::default(),
             groups: HashMap::new(),
             identity: Identity::new(),
+            queries_first: false,
         }
     }
 
@@ -69,16 +76,32 @@ impl Clerk {
         self.submit(Command::Append { key: key.into(), value: value.into() }).await;
     }
 
-    // lab: 4B
-    /// Sends a command to the group that owns its key's shard. If that group rejects it or does not
-    /// reply, asks the controller for a newer configuration and retries. Every attempt must send
-    /// the same request, so that the servers can recognise a retry.
+    /// Executes a command exactly once, and returns its output. Retries forever.
     ///
     /// # Cancel safety
     /// If the future is dropped, the command is executed at most once. That may happen later, but
     /// not after this clerk's next call on the same shard has taken effect. The clerk can be used
     /// again.
     pub async fn submit(&mut self, command: Command) -> String {
+        // Calls with a short deadline may all be dropped while they wait for a group that has left.
+        // So while calls are dropped, every second one asks the controller first.
+        let queries_first = self.queries_first;
+        self.queries_first = !queries_first;
+        if queries_first
+            && let Ok(config) = timeout(EARLY_QUERY_TIMEOUT, self.controller.newest()).await
+        {
+            self.config = config;
+        }
+        let output = self.send_until_answered(command).await;
+        self.queries_first = false;
+        output
+    }
+
+    // lab: 4B
+    /// Sends a command to the group that owns its key's shard. If that group rejects it or does not
+    /// reply, asks the controller for a newer configuration and retries. Every attempt must send
+    /// the same request, so that the servers can recognise a retry.
+    async fn send_until_answered(&mut self, command: Command) -> String {
         let shard = key2shard(command.key());
         // Use one request for all attempts and all groups. Its serial number identifies the
         // retries.
@@ -87,7 +110,7 @@ impl Clerk {
             if let Some(Ok(value)) = self.send_to_shard_owner(shard, &request).await {
                 return value;
             }
-            tokio::time::sleep(CONFIG_QUERY_PAUSE).await;
+            sleep(CONFIG_QUERY_PAUSE).await;
             self.config = self.controller.newest().await;
         }
     }

@@ -106,9 +106,9 @@ impl KvClerk {
     }
 
     /// Like [`KvClerk::submit_any_size`], but keeps pipelined commands in order. The future `turn`
-    /// completes when all earlier commands of the pipeline have completed. A small command is sent
-    /// at once to the server that answered last, and waits for `turn` only if that attempt fails. A
-    /// large command always waits for `turn`.
+    /// completes when all earlier commands of the pipeline have completed. If the clerk's first
+    /// server, which is the local one, has answered last, a small command is sent there at once, and
+    /// waits for `turn` only if that attempt fails. Other commands always wait for `turn`.
     pub(crate) async fn submit_in_turn(
         &mut self,
         command: Command,
@@ -116,6 +116,7 @@ impl KvClerk {
     ) -> String {
         let request = self.identity.request(command);
         if !request.command.is_large()
+            && self.group.leader == 0
             && let Some(output) =
                 self.group.ask_leader(&|server| send_request_once::<Kv>(server, &request)).await
         {
@@ -233,6 +234,28 @@ mod tests {
         timeout(20 * ANSWER_TIMEOUT, put).await.expect("the timeout is long enough");
         let received = received.lock().expect("not poisoned").clone();
         assert_eq!(received, [(clerk.identity.id, 1); 2]);
+    }
+
+    /// The Redis front end puts a deadline around each command, and then reuses the clerk.
+    #[tokio::test(start_paused = true)]
+    async fn pipelined_commands_with_a_deadline_leave_a_silent_server() {
+        let net = Network::new(1, Latency::None);
+        let ends = [0, 1].map(|server| {
+            let service = Service::new("Rsm", move |_, _: Request<Command>| async move {
+                if server == 1 {
+                    std::future::pending::<()>().await;
+                }
+                Ok(Reply::Done("done".to_owned()))
+            });
+            add_server_and_connect(&net, server, service)
+        });
+        let (mut clerk, mut answered) = (KvClerk::new(&ends), Vec::new());
+        clerk.group.leader = 1;
+        for _ in 0..3 {
+            let get = clerk.submit_in_turn(Command::Get { key: "k".into() }, async {});
+            answered.push(timeout(ANSWER_TIMEOUT / 2, get).await.is_ok());
+        }
+        assert_eq!(answered, [false, false, true]);
     }
 
     /// In Lab 4, the probe must go to the group that owns the key. It must also use another client

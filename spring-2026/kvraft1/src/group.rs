@@ -57,6 +57,8 @@ impl<C> Request<C> {
 pub struct GroupClerk<S: StateMachine> {
     servers: Vec<ClientEnd<S::Command, Option<S::Output>>>,
     leader: usize,
+    /// The server to try next. It differs from `leader` if a call was dropped during the search.
+    next: usize,
     timer: AttemptTimer,
 }
 
@@ -66,6 +68,7 @@ impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
         GroupClerk {
             servers: servers.iter().map(|end| end.client().attended().strict()).collect(),
             leader: 0,
+            next: 0,
             timer: AttemptTimer::new(REPLY_TIMEOUT, REPLY_TIMEOUT_MAX),
         }
     }
@@ -84,20 +87,21 @@ impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
     ///
     /// # Cancel safety
     /// If the future is dropped, the command may still be executed. `request` records this as an
-    /// unanswered attempt, so it can be submitted again.
+    /// unanswered attempt, so it can be submitted again. The next call continues the search.
     pub async fn try_submit(&mut self, request: &mut Request<S::Command>) -> Option<S::Output> {
         assert_loggable::<S>(&request.command);
-        for index in (self.leader..self.servers.len()).chain(0..self.leader) {
+        for _ in 0..self.servers.len() {
             // The attempt counts as unanswered from the start, because this future may be dropped.
             let had_unanswered_attempt = mem::replace(&mut request.has_unanswered_attempt, true);
-            let attempt = pin!(self.servers[index].ask(context::current(), &request.command));
+            let attempt = pin!(self.servers[self.next].ask(context::current(), &request.command));
             let reply = self.timer.wait_for(attempt, |reply| matches!(reply, Ok(Some(_)))).await;
             if let Some(Ok(Some(output))) = reply {
                 assert_intact::<S>(&output);
                 request.has_unanswered_attempt = had_unanswered_attempt;
-                self.leader = index;
+                self.leader = self.next;
                 return Some(output);
             }
+            self.next = (self.next + 1) % self.servers.len();
         }
         None
     }

@@ -1,8 +1,10 @@
 //! The client of the sharded service.
 
+use std::time::Duration;
+
 use kvraft1::group::{RETRY_PAUSE, Request};
 use kvsrv1::{Error, KvClerk, Version, result_of_retried_put};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::{
     ShardCtrler,
@@ -11,6 +13,9 @@ use crate::{
     shardcfg::{Gid, ShardConfig, key_to_shard},
 };
 
+/// How long a call waits for the configuration before it tries the shard's last known owner.
+const EARLY_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
+
 /// A client that sends each request to the group that serves the key's shard.
 pub struct Clerk {
     controller: ShardCtrler,
@@ -18,13 +23,16 @@ pub struct Clerk {
     /// because a group refuses requests for shards that it does not serve.
     config: ShardConfig,
     groups: GroupClerks,
+    /// Whether the next call begins with a query for the configuration.
+    queries_first: bool,
 }
 
 impl Clerk {
     /// Creates a client that reaches the groups through `make_end`, and asks `controller` for the
     /// configuration.
     pub fn new(make_end: MakeEnd, controller: ShardCtrler) -> Clerk {
-        Clerk { controller, config: ShardConfig::default(), groups: GroupClerks::new(make_end) }
+        let (config, groups) = (ShardConfig::default(), GroupClerks::new(make_end));
+        Clerk { controller, config, groups, queries_first: false }
     }
 
     /// Returns the index of the server that last answered as a group's leader, or `None` if this
@@ -33,8 +41,24 @@ impl Clerk {
         self.groups.leader(gid)
     }
 
-    /// Retries a request until the group that serves the key has executed it.
+    /// Executes a request, and returns its output.
     async fn submit(&mut self, key: &str, request: &mut Request<Command>) -> Output {
+        // Calls with a short deadline may all be dropped while they wait for a group that has left.
+        // So while calls are dropped, every second one queries the configuration first.
+        let queries_first = self.queries_first;
+        self.queries_first = !queries_first;
+        if queries_first
+            && let Ok(config) = timeout(EARLY_QUERY_TIMEOUT, self.controller.query()).await
+        {
+            self.config = config;
+        }
+        let output = self.send_until_answered(key, request).await;
+        self.queries_first = false;
+        output
+    }
+
+    /// Retries a request until the group that serves the key has executed it.
+    async fn send_until_answered(&mut self, key: &str, request: &mut Request<Command>) -> Output {
         loop {
             if let Some(group) = self.groups.clerk_for_shard(&self.config, key_to_shard(key)) {
                 match group.try_submit(request).await {
