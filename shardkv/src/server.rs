@@ -29,7 +29,8 @@ pub struct ShardKvServer {
 impl ShardKvServer {
     /// Starts a server from the state in its storage, if any. Returns immediately.
     ///
-    /// To reuse a gid on empty storage, see [`shardctrler::Clerk::join`].
+    /// If no client has used any of the group's current shards, this server can serve them only
+    /// after it has reached the controller once. To reuse a gid on empty storage, see [`shardctrler::Clerk::join`].
     pub fn start(place: Place) -> ShardKvServer {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
         let name = peers[me].server_name().unwrap_or_default();
@@ -44,9 +45,12 @@ impl ShardKvServer {
             catch_up_target: OnceLock::new(),
         });
         let server = ShardKvServer { shared };
-        server.spawn_until_killed(
-            server.shared.clone().follow_configurations(shardctrler::Clerk::new(&controller)),
-        );
+        let (shared, mut controller) =
+            (server.shared.clone(), shardctrler::Clerk::new(&controller));
+        server.spawn_until_killed(async move {
+            shared.learn_catch_up_target(&mut controller).await;
+            shared.follow_configurations(controller).await;
+        });
         server.spawn_until_killed(server.shared.clone().move_shards());
         server
     }

@@ -35,14 +35,20 @@ impl Shared {
         self.rsm.raft().get_state().1
     }
 
-    // lab: 4B, helper
+    /// Asks the controller how far this server must catch up. Followers do so too, so that they can
+    /// take over while the controller is down.
+    pub(crate) async fn learn_catch_up_target(&self, controller: &mut shardctrler::Clerk) {
+        let newest = controller.newest().await.num;
+        self.catch_up_target.get_or_init(|| newest);
+    }
+
     /// Returns whether this group is past all configurations that may have meant other servers.
     ///
     /// A gid can join again on new servers. They replay the configurations from the start, and
     /// meanwhile seem to own shards whose data the old servers had. A write that they accepted then
     /// would be lost, so they neither serve nor pull a shard until they have caught up. It follows
     /// that a group with any client's session has caught up before, so it needs no controller to
-    /// resume after a restart.
+    /// resume after a restart. A group without sessions does.
     pub(crate) fn has_caught_up(&self) -> bool {
         let has_sessions = |status: &Status| match status {
             Status::Serving(shard) | Status::Parked(shard) => !shard.sessions().is_empty(),
