@@ -68,18 +68,20 @@ impl Listener {
     /// Serves requests forever. Each connection and each request runs in its own task.
     ///
     /// # Cancel safety
-    /// Dropping the future closes the listening socket. Open connections are still served.
+    /// Dropping the future closes the listening socket and all its connections, so that clients
+    /// connect to the next server at this address. Handlers that have started run to completion.
     pub async fn serve(self, server: impl Into<Arc<Server>>) {
         let server = server.into();
-        let mut recent = RecentConnections::default();
+        let (mut recent, closed) = (RecentConnections::default(), CancellationToken::new());
+        let _close_on_drop = closed.drop_guard_ref();
         loop {
             let (stream, from) = next_connection(&self.socket).await;
             let (us, server, evicted) = (self.us.clone(), server.clone(), recent.add());
-            tokio::spawn(async move {
+            tokio::spawn(closed.child_token().run_until_cancelled_owned(async move {
                 if let Err(error) = serve_connection(stream, &us, server, evicted).await {
                     tracing::warn!("{from} dropped: {error}");
                 }
-            });
+            }));
         }
     }
 }

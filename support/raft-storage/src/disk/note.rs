@@ -51,8 +51,9 @@ impl Persister {
     }
 
     /// Prepares for a clean exit by recording the length of the log, so that the next start notices
-    /// if any of it is missing. From now on [`Persister::flushed`] never returns, so the server
-    /// acknowledges nothing more. Never returns if the disk has failed.
+    /// if any of it is missing. Then releases the directory, so that it can be opened again. From
+    /// now on [`Persister::flushed`] and [`Persister::save`] never return, so the server acknowledges
+    /// nothing more. Never returns if the disk has failed.
     ///
     /// # Cancel safety
     /// If the future is dropped, the storage may already have stopped acknowledging. An exit is
@@ -66,6 +67,7 @@ impl Persister {
             stored.note.is_replaceable.then(|| disk.queue_note(stored.note.bytes.clone()))
         };
         wait_until_note_is_durable(written).await;
+        disk.release_directory().await;
     }
 
     /// Reads the note (a small value that is stored beside the log) in `directory` without changing

@@ -32,8 +32,8 @@ pub struct OpenError {
 /// The reason why a directory cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum Reason {
-    /// Another process has locked the directory.
-    #[error("another process uses this folder")]
+    /// Another process has locked the directory, or this one has opened it already.
+    #[error("another process uses this folder, or this one has not closed it")]
     InUse,
     /// The directory belongs to another server or cluster.
     #[error("this is the data of {owner}, not of {expected}")]

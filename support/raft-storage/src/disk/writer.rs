@@ -21,6 +21,7 @@ pub(crate) struct DiskWriterHandle {
     queue: Arc<WriteQueue>,
     progress: watch::Receiver<DurableSaveCountOrError>,
     thread: Option<JoinHandle<()>>,
+    /// The locked file that keeps other servers out of the directory.
     lock: Option<fs::File>,
     /// The simulated disk, if one is used.
     #[cfg(feature = "faults")]
@@ -124,7 +125,8 @@ impl DiskWriterHandle {
         (disk, writer)
     }
 
-    /// Starts the writer thread. The directory's `lock` is held until this value is dropped.
+    /// Starts the writer thread. The directory's `lock` is held until it is released, or this value
+    /// is dropped.
     #[expect(clippy::disallowed_methods, reason = "the labs' tests do not use a real disk")]
     pub(super) fn start(&mut self, writer: Writer, lock: Option<fs::File>) {
         let thread = thread::Builder::new().name("raft-disk".into()).spawn(|| writer.run());
@@ -200,6 +202,25 @@ impl DiskWriterHandle {
         self.wait_until_durable(saves).await;
     }
 
+    /// Ends the writer thread, and then unlocks the directory. Other handles to this storage may
+    /// still exist, but nothing that they save is written.
+    pub(super) async fn release_directory(&self) {
+        let Some(lock) = &self.lock else { return };
+        self.close_queue();
+        // The channel is closed when the writer, and with it the journal, has been dropped.
+        let mut progress = self.progress.clone();
+        while progress.changed().await.is_ok() {}
+        if let Err(error) = lock.unlock() {
+            tracing::warn!(target: "raft", %error, "cannot unlock the data directory");
+        }
+    }
+
+    /// Tells the writer to end as soon as the queue is empty.
+    fn close_queue(&self) {
+        self.queue.lock().closed = true;
+        self.queue.wake();
+    }
+
     /// Waits until the first `saves` saves are durable.
     async fn wait_until_durable(&self, saves: u64) {
         let is_durable = |progress: &DurableSaveCountOrError| {
@@ -213,8 +234,7 @@ impl DiskWriterHandle {
 
 impl Drop for DiskWriterHandle {
     fn drop(&mut self) {
-        self.queue.lock().closed = true;
-        self.queue.wake();
+        self.close_queue();
         if let Some(Err(panic)) = self.thread.take().map(JoinHandle::join) {
             tracing::error!(target: "raft", ?panic, "the writer thread has panicked");
         }
@@ -242,6 +262,7 @@ impl Persister {
 
 /// Takes work from the queue, and writes it to the journal.
 pub(super) struct Writer {
+    /// Dropping the journal changes the log's file, so this field must come before `progress`.
     journal: Journal,
     stored: Arc<Mutex<StoredData>>,
     queue: Arc<WriteQueue>,
