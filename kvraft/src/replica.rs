@@ -60,8 +60,7 @@ impl<S: StateMachine> Replica<S> {
     // lab: 3B
     /// Replaces the state machine's state with a snapshot.
     pub(crate) fn install_snapshot(&mut self, snapshot: &[u8]) {
-        let restored = restore(&mut self.machine, snapshot);
-        restored.unwrap_or_else(|error| panic!("this service cannot read its snapshot: {error}"));
+        restore(&mut self.machine, snapshot).unwrap_or_else(|error| unreadable("snapshot", &error));
         self.applied_bytes = 0;
         self.snapshot_bytes = snapshot.len();
         self.report_size();
@@ -118,4 +117,11 @@ impl<S: StateMachine> Replica<S> {
 pub(crate) fn restore(machine: &mut impl StateMachine, snapshot: &[u8]) -> Result<(), DecodeError> {
     let mut decoder = Decoder::new(snapshot);
     machine.restore(&mut decoder).and_then(|()| decoder.finish())
+}
+
+/// Panics because the log or a snapshot cannot be decoded.
+pub(crate) fn unreadable(data: &str, error: &DecodeError) -> ! {
+    panic!(
+        "this service cannot read its {data}, perhaps because a stored type has changed: {error}"
+    )
 }
