@@ -203,6 +203,14 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
         replies.collect()
     }
 
+    #[cfg(feature = "programs")]
+    fn stored_output(&self, request: &Self::Command) -> Option<Self::Output> {
+        let Seen::Yes(answer) = self.sessions.seen(request.client, request.serial) else {
+            return None;
+        };
+        Some(Some(answer))
+    }
+
     /// Returns the client ID and serial number of the request, which identify its retries.
     fn call(request: &Self::Command) -> Option<(ClientId, Serial)> {
         Some((request.client, request.serial))

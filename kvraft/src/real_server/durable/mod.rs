@@ -1,7 +1,7 @@
 //! The backend of a server that stores its state on disk. Unlike in the labs, that state may be
 //! large, and a single command may take seconds. This backend therefore differs in four ways:
 //!
-//! * A retry of a command waits for the first attempt's log entry, and does not add another.
+//! * A retry of a pending or large command uses the first attempt's log entry, and adds no other.
 //! * Snapshots are encoded from a copy of the state machine, on another thread.
 //! * The leader's snapshots are decoded into a copy too, so the state machine is not locked.
 //! * Old replies are discarded if they take too much space.
@@ -18,7 +18,7 @@ use std::{
 
 use bytes::Bytes;
 use raft::{ApplyMsg, ApplyReceiver, Index, Persister, Term};
-use redis_front_end::block_if_large;
+use redis_front_end::{block_if_large, limits::LARGE_DATA_THRESHOLD_BYTES};
 use tokio::{sync::oneshot, task::JoinHandle};
 
 use self::replies::ReplySweeper;
@@ -83,8 +83,9 @@ impl DurableBackend {
                 let Some(message) = receiver.try_take() else { break };
                 if let ApplyMsg::Command { index, command, .. } = &message {
                     applied = *index;
-                    block_if_large(command.len(), || server.apply_message(message));
-                    self.lock_pending_calls().remove_applied_calls(applied);
+                    let entry_bytes = command.len();
+                    block_if_large(entry_bytes, || server.apply_message(message));
+                    self.lock_pending_calls().remove_applied_calls(applied, entry_bytes);
                     if sweeper.count_entry() {
                         sweeper.sweep(&mut server.lock_replica().machine, persister.bytes_max());
                     }
@@ -99,7 +100,8 @@ impl DurableBackend {
     }
 
     /// Appends a command to the log, and returns the channel for its result. A retry whose first
-    /// attempt has not been applied yet waits for that attempt's entry, and appends nothing.
+    /// attempt has not been applied yet waits for that attempt's entry, and appends nothing. Nor does
+    /// a retry of a large command that was applied while the retry was on its way.
     pub(crate) fn start<S: StateMachine>(
         &self,
         server: &Shared<S>,
@@ -109,10 +111,16 @@ impl DurableBackend {
             return server.start(command).map(|(_, answer)| answer);
         };
         let first_attempt = self.lock_pending_calls().index_and_term_of(client, serial);
-        if let Some(answer) = first_attempt
-            .and_then(|entry| server.lock_waiting_callers().redirect_result_to_retry(entry))
-        {
-            return Ok(answer);
+        if let Some(entry) = first_attempt {
+            if let Some(answer) = server.lock_waiting_callers().redirect_result_to_retry(entry) {
+                return Ok(answer);
+            }
+            // Only retries look at the state machine, because a slow command may have it locked.
+            if let Some(output) = server.lock_replica().machine().stored_output(&command) {
+                let (answer_to, answer) = oneshot::channel();
+                answer_to.send(Ok(output)).ok();
+                return Ok(answer);
+            }
         }
         let (entry, answer) = server.start(command)?;
         self.lock_pending_calls().insert(client, serial, entry);
@@ -123,7 +131,8 @@ impl DurableBackend {
 /// The clients' calls that this server has appended to its log and not yet applied.
 #[derive(Default)]
 struct PendingCalls {
-    /// The latest call of each client, with the index and term of its entry.
+    /// The latest call of each client, with the index and term of its entry. A large call stays here
+    /// after it has been applied, until the client's next call.
     latest: HashMap<ClientId, (Serial, (Index, Term))>,
     /// The calls in the order in which they were appended.
     appended: VecDeque<(Index, ClientId)>,
@@ -140,9 +149,12 @@ impl PendingCalls {
         self.appended.push_back((index, client));
     }
 
-    /// Removes the calls whose index has been applied.
-    fn remove_applied_calls(&mut self, applied: Index) {
+    /// Removes the calls up to the entry that has just been applied, which has `entry_bytes` bytes.
+    fn remove_applied_calls(&mut self, applied: Index, entry_bytes: usize) {
         while let Some((_, client)) = self.appended.pop_front_if(|(index, _)| *index <= applied) {
+            if entry_bytes >= LARGE_DATA_THRESHOLD_BYTES {
+                continue;
+            }
             // Keep the client's record if it now describes a newer call that is still pending.
             if self.latest.get(&client).is_some_and(|(_, (index, _))| *index <= applied) {
                 self.latest.remove(&client);

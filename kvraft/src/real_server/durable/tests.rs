@@ -321,6 +321,22 @@ async fn a_retry_waits_for_the_log_entry_of_the_first_attempt() {
     server.kill();
 }
 
+/// A large command takes long to send, so its first attempt may be applied before the retry arrives.
+#[tokio::test]
+async fn a_retry_of_an_applied_large_command_adds_no_second_log_entry() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let persister = Persister::open(folder.path(), "me").expect("a new folder");
+    let server = start_leader(&persister, ExactlyOnce::new(Kv::default())).await;
+    let command = Command::Put { key: "k".into(), value: "v".repeat(LARGE_DATA_THRESHOLD_BYTES) };
+    let request = Request { command, ..append_request() };
+    let saved_entries = || server.raft().status().expect("the lock is free").last_index;
+    for _ in 0..2 {
+        assert_eq!(server.submit(request.clone()).await, Ok(Some(String::new())));
+        assert_eq!(saved_entries(), 1);
+    }
+    server.kill();
+}
+
 /// A client that got its reply from another server may send its next call while the first is still
 /// pending here. It must not receive the first call's result.
 #[tokio::test]
@@ -457,7 +473,7 @@ fn a_newer_call_stays_pending_when_an_older_call_is_applied() {
     let mut calls = PendingCalls::default();
     calls.insert(7, 1, (4, 1));
     calls.insert(7, 2, (5, 1));
-    calls.remove_applied_calls(4);
+    calls.remove_applied_calls(4, 1);
     assert_eq!(
         (calls.index_and_term_of(7, 1), calls.index_and_term_of(7, 2)),
         (None, Some((5, 1)))
