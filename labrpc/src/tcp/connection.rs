@@ -10,7 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::{StreamExt, stream};
+use futures::{FutureExt, StreamExt, stream};
 use labgob::Tag;
 use serde::{Deserialize, Serialize};
 use tarpc::{
@@ -45,10 +45,17 @@ pub(super) struct Packet {
     pub(super) offset: u64,
     pub(super) is_last: bool,
     pub(super) bytes: Bytes,
-    /// The last piece of a large request carries the connection's `large_request_lock`. The lock is
-    /// therefore released when the piece has been written, or will never be.
+    /// A lock that holds back whatever must follow this packet. It is released when the packet has
+    /// been written, or will never be. Polling a call once would not do, because that may queue
+    /// nothing, for example if tokio's budget is spent.
     #[serde(skip)]
     _turn: Option<OwnedMutexGuard<()>>,
+}
+
+impl Packet {
+    fn holding(self, turn: OwnedMutexGuard<()>) -> Packet {
+        Packet { _turn: Some(turn), ..self }
+    }
 }
 
 impl RequestName for Packet {
@@ -160,14 +167,17 @@ impl Connection {
         let pieces = (0..bytes.len()).step_by(PIECE_BYTES);
         let pieces =
             pieces.map(|start| packet(start, bytes.slice(start..start + PIECE_BYTES), false));
-        let mut answers = stream::iter(pieces)
+        let piece_lock = Arc::new(Mutex::new(()));
+        let answers = stream::iter(pieces)
+            .then(|piece| piece_lock.clone().lock_owned().map(|turn| piece.holding(turn)))
             .map(|piece| self.send_packet(piece))
             .buffered(UNACKNOWLEDGED_PIECES_MAX);
+        let mut answers = pin!(answers);
         while let Some(answer) = answers.next().await {
             answer?;
             self.progress.record_now();
         }
-        self.send_packet(Packet { _turn: Some(turn), ..packet(bytes.len(), last, true) }).await
+        self.send_packet(packet(bytes.len(), last, true).holding(turn)).await
     }
 
     async fn send_packet(&self, packet: Packet) -> Result<Bytes, RpcError> {
