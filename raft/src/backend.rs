@@ -71,8 +71,7 @@ impl Backend for InMemoryBackend {
     }
 }
 
-/// Returns the backend that suits `persister`, together with `core`. If the storage is on a disk,
-/// the core is first told that its saves complete later.
+/// Returns the backend that suits `persister`, and `core` configured for that backend.
 #[cfg(feature = "server")]
 pub(crate) fn choose(
     core: Core,
@@ -80,13 +79,12 @@ pub(crate) fn choose(
     persister: &Persister,
 ) -> (Box<dyn Backend>, Core) {
     let state = real_server::RealServerState::new(peers, persister, core.me);
-    if persister.is_on_disk() {
-        (Box::new(real_server::DurableBackend(state)), core.saved_later())
-    } else if state.may_lose_data() {
-        (Box::new(real_server::DurableBackend(state)), core)
-    } else {
-        (Box::new(InMemoryBackend { real_server: state }), core)
+    if !persister.is_on_disk() && !state.may_lose_data() {
+        return (Box::new(InMemoryBackend { real_server: state }), core);
     }
+    let core = core.sent_in_pieces();
+    let core = if persister.is_on_disk() { core.saved_later() } else { core };
+    (Box::new(real_server::DurableBackend(state)), core)
 }
 
 /// Returns the in-memory backend, which is the only one in this build, together with the unchanged

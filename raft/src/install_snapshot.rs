@@ -22,6 +22,13 @@ pub struct InstallSnapshotArgs {
     pub data: Bytes,
 }
 
+impl InstallSnapshotArgs {
+    /// Returns the parts of this request that are needed to interpret its reply.
+    pub(crate) fn sent(&self, seq: u64) -> InstallSnapshotSent {
+        InstallSnapshotSent { term: self.term, last_included_index: self.last_included_index, seq }
+    }
+}
+
 /// The answer to [`InstallSnapshotArgs`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallSnapshotReply {
@@ -99,7 +106,7 @@ impl Core {
             last_included_term: self.log.last_included_term(),
             data: self.snapshot.clone(),
         };
-        self.queue_request(peer, Request::InstallSnapshot(args));
+        self.queue_to_follower(peer, Request::InstallSnapshot(args));
     }
 
     // lab: 2D
@@ -116,6 +123,7 @@ impl Core {
         if sent.term != self.current_term {
             return;
         }
+        self.record_answer(from, sent.seq);
         self.clear_in_flight_request(from, sent.seq);
         self.advance_match_index(from, sent.last_included_index);
     }

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use crate::{
     Index, ServerId, Term, append_entries::AppendEntriesArgs,
     install_snapshot::InstallSnapshotArgs, log::Entry, request_vote::RequestVoteArgs,
-    timing::REPEATED_BYTES_MAX,
 };
 
 /// A batch of work from the core.
@@ -70,27 +69,4 @@ pub enum Request {
     AppendEntries(AppendEntriesArgs),
     /// Sends a snapshot (§7).
     InstallSnapshot(InstallSnapshotArgs),
-}
-
-impl Request {
-    /// Returns the heartbeat that a silent follower is sent instead of this request, or `None` if
-    /// the request is small enough to be repeated.
-    pub(crate) fn heartbeat_instead(&self) -> Option<AppendEntriesArgs> {
-        match self {
-            Request::RequestVote(_) => None,
-            Request::AppendEntries(args) => (args.command_bytes() > REPEATED_BYTES_MAX)
-                .then(|| AppendEntriesArgs { entries: Vec::new(), ..*args }),
-            // If the follower accepts this heartbeat, it has installed the snapshot already.
-            Request::InstallSnapshot(args) => {
-                (args.data.len() > REPEATED_BYTES_MAX).then(|| AppendEntriesArgs {
-                    term: args.term,
-                    leader_id: args.leader_id,
-                    prev_log_index: args.last_included_index,
-                    prev_log_term: args.last_included_term,
-                    entries: Vec::new(),
-                    leader_commit: args.last_included_index,
-                })
-            }
-        }
-    }
 }

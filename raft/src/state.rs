@@ -7,6 +7,7 @@ use rand::{SeedableRng, rngs::SmallRng};
 
 use crate::{
     Index, ServerId, Status, Term, Time,
+    flow::Flow,
     log::{Entry, Log},
     ready::{Head, Message},
     trace::trace,
@@ -41,6 +42,8 @@ pub struct Core {
     pub(crate) servers: usize,
     pub(crate) election_deadline: Time,
     pub(crate) rng: SmallRng,
+    /// Whether large requests are sent in pieces. Only real servers do that.
+    pub(crate) sends_pieces: bool,
 
     // --- Work that `node.rs` has not taken yet ---
     pub(crate) unsaved: UnsavedChanges,
@@ -92,6 +95,8 @@ pub(crate) struct Progress {
     /// The sequence number of the latest request to that server, until it is answered or fails.
     /// Meanwhile, new entries are sent only with a heartbeat.
     pub(crate) in_flight: Option<u64>,
+    /// Whether that server may be sent a large request.
+    pub(crate) flow: Flow,
     /// When the next heartbeat to that server is due.
     pub(crate) heartbeat_due: Time,
     /// The `commit_index` at the time when the latest request to that server was sent.
@@ -110,6 +115,7 @@ impl LeaderState {
             next_index: last_log_index + 1,
             match_index: 0,
             in_flight: None,
+            flow: Flow::Probing { since: 0 },
             heartbeat_due: now,
             commit_sent: 0,
         };
@@ -162,6 +168,7 @@ impl Core {
             servers,
             election_deadline: Duration::ZERO,
             rng: SmallRng::seed_from_u64(seed),
+            sends_pieces: false,
             unsaved: UnsavedChanges::default(),
             durable: None,
             messages: Vec::new(),

@@ -52,8 +52,7 @@ impl LeaderState {
     /// heartbeat, or shortly after a commit that it has not been told about.
     pub(crate) fn next_request_time(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
-        let needs_commit_notice =
-            progress.in_flight.is_none() && progress.commit_sent < commit_index;
+        let needs_commit_notice = progress.is_idle() && progress.commit_sent < commit_index;
         let (_, committed_at) = self.last_commit;
         let commit_due =
             if needs_commit_notice { committed_at + COMMIT_NOTICE_DELAY } else { Time::MAX };

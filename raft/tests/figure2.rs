@@ -7,6 +7,7 @@
 mod figure2 {
     mod append_entries;
     mod append_entries_leader;
+    mod flow_control;
     mod helpers;
     mod install_snapshot;
     mod install_snapshot_leader;

@@ -38,6 +38,8 @@ mod rejoin;
 #[cfg(test)]
 mod tests;
 
+use std::sync::atomic::AtomicU64;
+
 pub(crate) use self::durable::DurableBackend;
 #[cfg(feature = "disk")]
 pub use self::rejoin::Mismatch;
@@ -48,7 +50,8 @@ use crate::{Persister, RaftEnd, ServerId, node::Shared};
 pub(crate) struct RealServerState {
     peers: Vec<RaftEnd>,
     reads: read_index::PendingReads,
-    in_flight: durable::InFlightWork,
+    /// The last index of the newest snapshot that was passed to the disk.
+    newest_snapshot: AtomicU64,
     pieces: pieces::PieceTransferState,
     #[cfg(feature = "disk")]
     rejoining: Option<rejoin::RejoinState>,
@@ -60,7 +63,7 @@ impl RealServerState {
         RealServerState {
             peers: peers.iter().cloned().map(RaftEnd::attended).collect(),
             reads: read_index::PendingReads::default(),
-            in_flight: durable::InFlightWork::new(peers.len()),
+            newest_snapshot: AtomicU64::new(0),
             pieces: pieces::PieceTransferState::new(peers),
             #[cfg(feature = "disk")]
             rejoining: rejoin::RejoinState::new(persister, peers, me),

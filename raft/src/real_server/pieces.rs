@@ -175,7 +175,7 @@ impl PieceService for Raft {
 }
 
 impl Shared {
-    /// Sends a large request to a server that has just answered a heartbeat.
+    /// Sends a large request, and returns its reply.
     pub(super) async fn send_pieces(
         &self,
         to: ServerId,

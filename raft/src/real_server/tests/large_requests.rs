@@ -200,3 +200,22 @@ async fn a_large_request_is_not_repeated_while_in_flight() {
         raft.kill();
     }
 }
+
+/// A batch that fits into one message must not be repeated with each heartbeat either.
+#[tokio::test(start_paused = true)]
+async fn a_dead_follower_is_sent_a_large_request_at_most_once() {
+    for command_bytes in [100_000, 300_000] {
+        let cluster = Cluster::new();
+        let leader = cluster.wait_for_leader().await;
+        let dead = (leader + 1) % 3;
+        sleep(Duration::from_millis(50)).await;
+        cluster.servers[dead].0.kill();
+        cluster.net.delete_server(dead);
+        cluster.servers[leader].0.start(vec![7; command_bytes]);
+        sleep(Duration::from_secs(1)).await;
+        let before = cluster.net.total_bytes();
+        sleep(Duration::from_secs(10)).await;
+        let bytes = cluster.net.total_bytes() - before;
+        assert!(bytes < command_bytes as u64, "{bytes} bytes in 10 s");
+    }
+}

@@ -1,0 +1,114 @@
+//! Flow control: which requests a leader may send to a follower that does not answer.
+//!
+//! The leader repeats an unanswered request with every heartbeat. That is cheap for a small request,
+//! and saves a round trip after a loss. A large one would flood the link to a dead or slow follower,
+//! so the follower gets empty heartbeats instead until it answers.
+//!
+//! The lab provides this file, and its tests do not require flow control. To use it, queue requests
+//! with `queue_to_follower`, and call `record_answer` for every reply of the current term.
+
+use crate::{
+    ServerId,
+    append_entries::AppendEntriesArgs,
+    ready::Request,
+    state::{Core, Progress, Role},
+    timing::{APPEND_BYTES_MAX, REPEATED_BYTES_MAX},
+};
+
+/// What the leader may send to one follower.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Flow {
+    /// The follower has answered since we last sent it a request, so it may be sent anything.
+    Open,
+    /// The follower may be sent only small requests, until it answers request `since` or a later one.
+    Probing { since: u64 },
+    /// Request `seq` is being sent in pieces. Heartbeats overtake it, so their replies do not show
+    /// that it was lost. The follower may be sent only small requests, and only when a heartbeat is
+    /// due, until `seq` itself is answered or fails. This happens only on real servers.
+    Transferring { seq: u64 },
+}
+
+impl Progress {
+    /// Returns whether new entries may be sent at once, instead of with the next heartbeat.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.in_flight.is_none() && !matches!(self.flow, Flow::Transferring { .. })
+    }
+}
+
+impl Core {
+    /// Queues a leader's request to `peer`, or an empty heartbeat if flow control forbids the request.
+    pub(crate) fn queue_to_follower(&mut self, peer: ServerId, mut request: Request) {
+        let Role::Leader(leader) = &mut self.role else { return };
+        let (flow, seq) = (&mut leader.progress[peer].flow, self.next_seq);
+        let is_transfer = self.sends_pieces && request.needs_pieces();
+        let is_small = !is_transfer && request.payload_bytes() <= REPEATED_BYTES_MAX;
+        match flow {
+            Flow::Open if is_transfer => *flow = Flow::Transferring { seq },
+            Flow::Open => *flow = Flow::Probing { since: seq },
+            Flow::Probing { .. } | Flow::Transferring { .. } if is_small => {}
+            Flow::Probing { .. } | Flow::Transferring { .. } => request = request.into_heartbeat(),
+        }
+        self.queue_request(peer, request);
+    }
+
+    /// Records that `peer` has answered request `answered` of the current term.
+    pub(crate) fn record_answer(&mut self, peer: ServerId, answered: u64) {
+        let Role::Leader(leader) = &mut self.role else { return };
+        let flow = &mut leader.progress[peer].flow;
+        match *flow {
+            Flow::Probing { since } if answered >= since => *flow = Flow::Open,
+            Flow::Transferring { seq } if answered == seq => *flow = Flow::Open,
+            _ => {}
+        }
+    }
+
+    /// Records that request `failed` to `peer` will never be answered.
+    pub(crate) fn record_failure(&mut self, peer: ServerId, failed: u64) {
+        if let Role::Leader(leader) = &mut self.role
+            && leader.progress[peer].flow == (Flow::Transferring { seq: failed })
+        {
+            leader.progress[peer].flow = Flow::Probing { since: self.next_seq };
+        }
+    }
+
+    /// Returns this core, configured for a caller that sends snapshots, and entries above
+    /// [`APPEND_BYTES_MAX`], in pieces. The caller must report the reply to each such request, or its
+    /// failure, because the core does not repeat the request before that.
+    pub fn sent_in_pieces(mut self) -> Self {
+        self.sends_pieces = true;
+        self
+    }
+}
+
+impl Request {
+    /// Returns the size of the commands or the snapshot that this request carries.
+    fn payload_bytes(&self) -> usize {
+        match self {
+            Request::RequestVote(_) => 0,
+            Request::AppendEntries(args) => args.command_bytes(),
+            Request::InstallSnapshot(args) => args.data.len(),
+        }
+    }
+
+    /// Returns whether a real server sends this request in pieces.
+    fn needs_pieces(&self) -> bool {
+        matches!(self, Request::InstallSnapshot(_)) || self.payload_bytes() > APPEND_BYTES_MAX
+    }
+
+    /// Replaces a leader's request with a heartbeat that has no payload.
+    fn into_heartbeat(self) -> Request {
+        Request::AppendEntries(match self {
+            Request::RequestVote(_) => return self,
+            Request::AppendEntries(args) => AppendEntriesArgs { entries: Vec::new(), ..args },
+            // If the follower accepts this heartbeat, it has installed the snapshot already.
+            Request::InstallSnapshot(args) => AppendEntriesArgs {
+                term: args.term,
+                leader_id: args.leader_id,
+                prev_log_index: args.last_included_index,
+                prev_log_term: args.last_included_term,
+                entries: Vec::new(),
+                leader_commit: args.last_included_index,
+            },
+        })
+    }
+}
