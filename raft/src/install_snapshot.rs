@@ -36,11 +36,6 @@ pub struct InstallSnapshotReply {
     pub term: Term,
 }
 
-impl InstallSnapshotReply {
-    /// The reply of a server that takes no part, and so has installed nothing. No leader has term 0.
-    pub(crate) const REFUSAL: Self = Self { term: 0 };
-}
-
 impl Core {
     // lab: 2D
     /// Discards the log up to and including `index`, because the service's `snapshot` covers those

@@ -21,6 +21,7 @@ use crate::{
     node::Shared,
     ready::{Message, Request},
     state::Core,
+    stopping::Refusal,
     timing::APPEND_BYTES_MAX,
 };
 

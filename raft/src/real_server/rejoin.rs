@@ -37,6 +37,7 @@ use crate::{
     request_vote::RequestVoteReply,
     rpc::{RaftService, RaftServiceRequest, RaftServiceResponse},
     state::Core,
+    stopping::Refusal,
 };
 
 /// How often a server asks its peers for their state, until it may start elections.

@@ -1,0 +1,128 @@
+//! Stops a server when it is killed, or when a step panics. The lab provides this file.
+//!
+//! A stopped server may still be reachable. An RPC handler has to return something, so it replies
+//! with a [`Refusal`], which the leader treats like a lost reply.
+
+use std::{
+    panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
+    sync::{
+        Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread::{self, ThreadId},
+};
+
+use crate::{
+    Raft,
+    append_entries::AppendEntriesReply,
+    install_snapshot::InstallSnapshotReply,
+    node::{LockedState, Shared},
+    request_vote::RequestVoteReply,
+    state::{Core, Role},
+};
+
+/// Records whether a server has been killed.
+#[derive(Debug, Default)]
+pub(crate) struct KillSwitch {
+    is_killed: AtomicBool,
+    /// The thread that is saving the server's state, if any. A test may kill the server from
+    /// [`Persister::watch`](crate::Persister::watch), and `kill` must then not wait for the lock that
+    /// the thread holds.
+    saving_thread: Mutex<Option<ThreadId>>,
+}
+
+impl KillSwitch {
+    /// Calls `save`, which may kill the server.
+    pub(crate) fn allow_during(&self, save: impl FnOnce()) {
+        *self.saving_thread() = Some(thread::current().id());
+        save();
+        *self.saving_thread() = None;
+    }
+
+    fn saving_thread(&self) -> MutexGuard<'_, Option<ThreadId>> {
+        self.saving_thread.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Raft {
+    /// Stops the server. After this returns, it is not the leader, saves and delivers nothing, and
+    /// refuses every RPC. Its tasks end.
+    pub fn kill(&self) {
+        let switch = &self.shared.kill_switch;
+        if *switch.saving_thread() == Some(thread::current().id()) {
+            // `lock_unless_killed` does the rest as soon as the save returns.
+            switch.is_killed.store(true, Ordering::Release);
+        } else {
+            self.shared.stop(&mut self.shared.lock().core);
+        }
+    }
+
+    /// Waits until the server has been killed, or has stopped after a panic. A service on `kvraft`
+    /// kills its Raft if its state machine panics. A program should then exit, so that its supervisor
+    /// can restart it.
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
+    pub async fn stopped(&self) {
+        let mut state = self.watch_state();
+        state.wait_for(|_| self.shared.is_killed()).await.expect("`self` has the sender");
+    }
+}
+
+impl Shared {
+    pub(crate) fn is_killed(&self) -> bool {
+        self.kill_switch.is_killed.load(Ordering::Acquire)
+    }
+
+    /// Calls `work` with the server's lock held, or returns `None` if the server has been killed.
+    ///
+    /// If `work` panics, the server stops, because the core may then hold a change that was never
+    /// saved, and must not acknowledge it.
+    pub(crate) fn lock_unless_killed<T>(
+        &self,
+        work: impl FnOnce(&mut LockedState) -> T,
+    ) -> Option<T> {
+        let mut guarded = self.lock();
+        if self.is_killed() {
+            return None;
+        }
+        let result = catch_unwind(AssertUnwindSafe(|| work(&mut guarded)));
+        if result.is_err() || self.is_killed() {
+            self.stop(&mut guarded.core);
+        }
+        Some(result.unwrap_or_else(|panic| resume_unwind(panic)))
+    }
+
+    /// Kills the server. The caller holds the lock, so no other thread is in the middle of a step.
+    fn stop(&self, core: &mut Core) {
+        self.kill_switch.is_killed.store(true, Ordering::Release);
+        core.role = Role::Follower;
+        self.state.send_replace(core.state());
+        self.apply.close();
+        self.ticker.notify_one();
+        self.applier.notify_one();
+    }
+}
+
+/// A reply that can say that a server takes no part, for example because it was killed.
+pub(crate) trait Refusal: Sized + PartialEq {
+    /// The refusal. Its term is 0, which no candidate or leader has.
+    const REFUSAL: Self;
+}
+
+impl Refusal for RequestVoteReply {
+    const REFUSAL: Self = Self { term: 0, vote_granted: false };
+}
+
+impl Refusal for AppendEntriesReply {
+    const REFUSAL: Self = Self { term: 0, success: false, conflict: None };
+}
+
+impl Refusal for InstallSnapshotReply {
+    const REFUSAL: Self = Self { term: 0 };
+}
+
+/// Returns a follower's reply, or `None` if the call has failed or was refused.
+pub(crate) fn answer_of<T: Refusal, E>(reply: Result<T, E>) -> Option<T> {
+    reply.ok().filter(|reply| *reply != T::REFUSAL)
+}
