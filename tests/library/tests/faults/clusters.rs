@@ -1,8 +1,10 @@
 //! Starts the services of both editions on a simulated network.
 
 use std::{
+    cell::RefCell,
+    panic,
     sync::{
-        Arc,
+        Arc, Mutex, Once,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -38,6 +40,22 @@ pub(crate) fn run<T>(scenario: impl Future<Output = T>) -> T {
     runtime.block_on(within_ms(600_000, scenario)).expect("the scenario has not ended")
 }
 
+/// Runs `scenario`, and returns the messages of all panics that happened on this thread meanwhile.
+pub(crate) fn panics_during(scenario: impl FnOnce()) -> Vec<String> {
+    thread_local!(static MESSAGES: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) });
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let print = panic::take_hook();
+        panic::set_hook(Box::new(move |panic| {
+            MESSAGES.with_borrow_mut(|all| all.extend(panic.payload_as_str().map(str::to_owned)));
+            print(panic);
+        }));
+    });
+    MESSAGES.take();
+    scenario();
+    MESSAGES.take()
+}
+
 pub(crate) fn names(group: &str) -> Vec<String> {
     (0..SERVERS).map(|server| format!("{group}{server}")).collect()
 }
@@ -47,15 +65,24 @@ pub(crate) fn names(group: &str) -> Vec<String> {
 pub(crate) struct Wiring {
     pub(crate) net: Network,
     reply_delay_ms: u64,
+    raft_links: Arc<Mutex<Vec<RaftLink>>>,
+}
+
+/// An endpoint through which one server of a group calls another.
+struct RaftLink {
+    name: String,
+    from: usize,
+    to: usize,
 }
 
 impl Wiring {
     pub(crate) fn new(seed: u64) -> Self {
-        Wiring { net: Network::new(seed, Latency::Jitter), reply_delay_ms: 0 }
+        let net = Network::new(seed, Latency::Jitter);
+        Wiring { net, reply_delay_ms: 0, raft_links: Arc::default() }
     }
 
     pub(crate) fn with_reply_delay_ms(&self, reply_delay_ms: u64) -> Self {
-        Wiring { net: self.net.clone(), reply_delay_ms }
+        Wiring { reply_delay_ms, ..self.clone() }
     }
 
     pub(crate) fn end(&self, server: &str) -> End {
@@ -85,9 +112,25 @@ impl Wiring {
         names(group).iter().map(|server| self.end(server)).collect()
     }
 
-    /// Returns the endpoints for Raft, which are never slow.
-    pub(crate) fn peers(&self, group: &str) -> Vec<RaftEnd> {
-        self.with_reply_delay_ms(0).ends(group).iter().map(End::client).collect()
+    /// Returns the endpoints for Raft's server `me`, which are never slow.
+    pub(crate) fn peers(&self, group: &str, me: usize) -> Vec<RaftEnd> {
+        let mut links = self.raft_links.lock().expect("no panic");
+        let mut end = |to: usize| {
+            let name = format!("link {}", links.len());
+            let end = self.net.make_end(&*name);
+            self.net.connect(&*name, format!("{group}{to}"));
+            self.net.enable(&*name, true);
+            links.push(RaftLink { name, from: me, to });
+            end.client()
+        };
+        (0..SERVERS).map(&mut end).collect()
+    }
+
+    /// In every group, lets only these servers talk to each other. Clients still reach all servers.
+    pub(crate) fn connect_only(&self, servers: &[usize]) {
+        for RaftLink { name, from, to } in self.raft_links.lock().expect("no panic").iter() {
+            self.net.enable(&**name, servers.contains(from) && servers.contains(to));
+        }
     }
 
     pub(crate) fn make_end(&self) -> MakeEnd {
@@ -98,7 +141,8 @@ impl Wiring {
     /// Starts a group of Lab 4 of 2026.
     pub(crate) fn start_kvraft1(&self, group: &str) {
         for (me, name) in names(group).iter().enumerate() {
-            let server = kvraft1::KvServer::start(self.peers(group), me, Persister::new(), None);
+            let server =
+                kvraft1::KvServer::start(self.peers(group, me), me, Persister::new(), None);
             self.net.add_server(&**name, server.services());
         }
     }
@@ -108,7 +152,8 @@ impl Wiring {
         self.net.add_server(CONFIG_SERVER, kvsrv1::KvServer::start().services());
         for &(gid, group) in groups {
             for (me, name) in names(group).iter().enumerate() {
-                let server = ShardServer::start(gid, self.peers(group), me, Persister::new(), None);
+                let server =
+                    ShardServer::start(gid, self.peers(group, me), me, Persister::new(), None);
                 self.net.add_server(&**name, server.services());
             }
         }
@@ -128,7 +173,8 @@ impl Wiring {
     /// Starts the controller of Lab 4A, and returns a clerk for it.
     pub(crate) fn start_shardctrler(&self) -> shardctrler::Clerk {
         for (me, name) in names("controller").iter().enumerate() {
-            let server = shardctrler::start_server(self.peers("controller"), me, Persister::new());
+            let server =
+                shardctrler::start_server(self.peers("controller", me), me, Persister::new());
             self.net.add_server(&**name, server.services());
         }
         shardctrler::Clerk::new(&self.ends("controller"))
@@ -138,7 +184,7 @@ impl Wiring {
     pub(crate) fn start_shardkv(&self, gid: Gid, group: &str, disks: &Disks) -> Vec<ShardKvServer> {
         let start = |(me, name): (usize, &String)| {
             let server = ShardKvServer::start(Place {
-                peers: self.peers(group),
+                peers: self.peers(group, me),
                 me,
                 persister: disks[me].clone(),
                 raft_state_bytes_max: Some(2000),
@@ -174,14 +220,18 @@ pub(crate) struct Cluster<S: StateMachine> {
 
 impl<S: StateMachine + Default> Cluster<S> {
     pub(crate) fn start(seed: u64, raft_state_bytes_max: Option<usize>) -> Self {
-        let (wiring, disks) = (Wiring::new(seed), empty_disks());
+        Self::start_on(Wiring::new(seed), raft_state_bytes_max)
+    }
+
+    pub(crate) fn start_on(wiring: Wiring, raft_state_bytes_max: Option<usize>) -> Self {
+        let disks = empty_disks();
         let mut cluster = Cluster { wiring, servers: Vec::new(), disks, raft_state_bytes_max };
         cluster.servers = (0..SERVERS).map(|me| cluster.start_server(me)).collect();
         cluster
     }
 
     fn start_server(&self, me: usize) -> Server<S> {
-        let (peers, disk) = (self.wiring.peers("s"), self.disks[me].clone());
+        let (peers, disk) = (self.wiring.peers("s", me), self.disks[me].clone());
         let server = Server::start(peers, me, disk, self.raft_state_bytes_max);
         self.wiring.net.add_server(format!("s{me}"), server.services());
         server

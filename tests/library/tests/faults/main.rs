@@ -1,11 +1,15 @@
 //! Tests the reference solutions with faults that the course's tests never cause. The tests use
-//! only public interfaces, and run on tokio's paused clock without the simulator.
+//! only public interfaces, and run without the simulator. Those in `over_tcp` use sockets, disks and
+//! the real clock, and all others use tokio's paused clock.
 //!
 //! A seed determines the network and the faults, but not Raft's election timeouts. So every test
 //! asserts only what must hold in any run.
 
 mod cancellation;
 mod clusters;
+mod deadlines;
+#[cfg(feature = "servers")]
+mod over_tcp;
 mod rejoining;
 mod resending;
 mod slow_replies;

@@ -5,7 +5,7 @@ use kvsrv1::KvClerk;
 use shardkv::ShardKvServer;
 use shardkv1::shardcfg::ShardConfig;
 
-use crate::clusters::{Wiring, empty_disks, names, run, sleep_ms};
+use crate::clusters::{Wiring, empty_disks, names, run, sleep_ms, within_ms};
 
 const KEYS: [&str; 10] = ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"];
 
@@ -76,6 +76,28 @@ fn a_group_with_data_resumes_without_the_controller() {
         wiring.start_shardkv(1, "a", &disks);
         sleep_ms(5000).await;
         assert_eq!(clerk.get("k").await, "v");
+    });
+}
+
+/// The new group has no sessions yet, so only the controller can tell that it has caught up.
+#[test]
+fn a_new_group_changes_its_leader_without_the_controller() {
+    run(async {
+        let wiring = Wiring::new(1);
+        let mut controller = wiring.start_shardctrler();
+        wiring.start_shardkv(1, "a", &empty_disks());
+        let new = wiring.start_shardkv(2, "b", &empty_disks());
+        controller.join([(1, names("a"))].into()).await.expect("the gid is new");
+        let config = controller.join([(2, names("b"))].into()).await.expect("the gid is new");
+        let key_of = |gid| KEYS.iter().find(|key| config.shards[shardkv::key2shard(key)] == gid);
+        let [old_key, new_key] = [1, 2].map(|gid| key_of(gid).expect("both groups have shards"));
+        let mut clerk = wiring.shardkv_clerk();
+        clerk.get(old_key).await;
+        sleep_ms(3000).await;
+        names("controller").into_iter().for_each(|name| wiring.net.delete_server(name));
+        new.iter().filter(|server| server.raft().get_state().1).for_each(ShardKvServer::kill);
+        sleep_ms(5000).await;
+        assert_eq!(within_ms(5000, clerk.get(new_key)).await.as_deref(), Some(""));
     });
 }
 

@@ -76,6 +76,22 @@ fn a_panic_releases_the_callers() {
     });
 }
 
+/// A program waits for this in order to exit.
+#[test]
+fn a_panic_is_reported_by_the_server_that_it_has_stopped() {
+    run(async {
+        let cluster = Cluster::<Fragile>::start(1, None);
+        let (leader, follower) = (cluster.leader().await, cluster.follower().await);
+        let has_stopped =
+            async |me: usize| within_ms(5000, cluster.servers[me].raft().stopped()).await.is_some();
+        PANICS_IN.set(Some(Method::Apply));
+        let mut clerk = cluster.clerk();
+        let stops = tokio::join!(has_stopped(leader), has_stopped(follower), clerk.submit(()));
+        assert_eq!(stops, (true, false, ()));
+        assert!(has_stopped(leader).await, "a caller that asks later is told too");
+    });
+}
+
 #[test]
 fn a_killed_leader_releases_its_callers_and_leads_nothing() {
     run(async {

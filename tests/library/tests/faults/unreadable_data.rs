@@ -3,17 +3,17 @@
 use std::{marker::PhantomData, panic::AssertUnwindSafe};
 
 use futures::FutureExt;
-use kvraft::{NotLeader, StateMachine, session};
+use kvraft::{NotLeader, Server, StateMachine, session};
 use kvraft1::group::{GroupClerk, Request};
-use labgob::{DEPTH_MAX, DecodeError, Decoder};
+use labgob::{DEPTH_MAX, DecodeError, Decoder, Tag};
 use labrpc::Service;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tarpc::{RequestName, context};
 
-use crate::clusters::{Cluster, SERVERS, Wiring, run, within_ms};
+use crate::clusters::{Cluster, SERVERS, Wiring, panics_during, run, sleep_ms, within_ms};
 
 #[derive(Clone, Serialize, Deserialize)]
-enum Shifted {
+pub(crate) enum Shifted {
     Early,
     #[serde(skip)]
     #[expect(dead_code, reason = "it exists only to shift the later variants")]
@@ -23,13 +23,13 @@ enum Shifted {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Omitting {
+pub(crate) struct Omitting {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     note: Option<u8>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Nested(Option<Box<Nested>>);
+pub(crate) struct Nested(Option<Box<Nested>>);
 
 impl Nested {
     fn with_depth(depth: usize) -> Self {
@@ -39,7 +39,7 @@ impl Nested {
 
 /// Gives any value the name that an RPC needs.
 #[derive(Clone, Serialize, Deserialize)]
-struct Named<T>(T);
+pub(crate) struct Named<T>(pub(crate) T);
 
 impl<T> RequestName for Named<T> {
     fn name(&self) -> &str {
@@ -47,7 +47,7 @@ impl<T> RequestName for Named<T> {
     }
 }
 
-trait Data: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {}
+pub(crate) trait Data: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {}
 impl<T: Clone + Serialize + DeserializeOwned + Send + Sync + 'static> Data for T {}
 
 /// A state machine that accepts any command of type `C`, and does nothing.
@@ -73,7 +73,7 @@ impl<C: Data> StateMachine for Sink<C> {
 }
 
 /// Asserts that `call` panics in the caller's task, with a message that contains each of `words`.
-async fn assert_panics<T>(words: &[&str], call: impl Future<Output = T>) {
+pub(crate) async fn assert_panics<T>(words: &[&str], call: impl Future<Output = T>) {
     let result = within_ms(5000, AssertUnwindSafe(call).catch_unwind()).await;
     let panic = result.expect("the call is still retrying").err().expect("the call has returned");
     let message = panic.downcast::<String>().expect("the panic has a formatted message");
@@ -113,7 +113,7 @@ fn an_unreadable_command_is_neither_sent_nor_logged() {
 }
 
 /// Supplies a value that labgob cannot read back.
-trait Unreadable: Data {
+pub(crate) trait Unreadable: Data {
     fn value() -> Self;
 }
 
@@ -143,7 +143,7 @@ impl Unreadable for serde_json::Value {
 
 /// A state machine whose snapshot contains an unreadable value. If the command is true, so does its
 /// output.
-struct Holder<T>(T);
+pub(crate) struct Holder<T>(T);
 
 impl<T: Unreadable> Default for Holder<T> {
     fn default() -> Self {
@@ -202,6 +202,120 @@ fn an_unreadable_output_makes_the_clerk_panic() {
     check::<Omitting>(&["Omitting", "skip_serializing_if"]);
     check::<Nested>(&["Nested", "deeper"]);
     check::<serde_json::Value>(&["Value", "self-describing"]);
+}
+
+/// A state machine that counts its commands, and whose snapshot is too large to be restored on trial.
+/// If the command is true, its output is unreadable.
+pub(crate) struct Counter<T>(u64, PhantomData<T>);
+
+impl<T> Default for Counter<T> {
+    fn default() -> Self {
+        Counter(0, PhantomData)
+    }
+}
+
+impl<T: Unreadable> StateMachine for Counter<T> {
+    type Command = Named<bool>;
+    type Output = (u64, Option<T>);
+
+    fn apply(&mut self, Named(wants_value): Named<bool>) -> Self::Output {
+        self.0 += 1;
+        (self.0, wants_value.then(T::value))
+    }
+
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        labgob::encode_into(&(self.0, "x".repeat(100_000)), out).expect("it can be encoded");
+    }
+
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        self.0 = from.get::<(u64, String)>()?.0;
+        Ok(())
+    }
+
+    /// A server with a disk makes its snapshots from such a copy.
+    fn copy(&self) -> Option<Self> {
+        Some(Counter(self.0, PhantomData))
+    }
+}
+
+/// The session table holds the output when the snapshot is taken. After a restart from that
+/// snapshot, the write must not be repeated, and its client must be able to go on.
+#[test]
+fn an_unreadable_output_does_not_enter_a_snapshot() {
+    fn check<T: Unreadable>() {
+        run(async {
+            let mut cluster = Cluster::<Counter<T>>::start(1, Some(200));
+            let submit = async |cluster: &Cluster<Counter<T>>, serial, wants_value| {
+                let request = session::Request { client: 1, serial, command: Named(wants_value) };
+                let output = cluster.servers[cluster.leader().await].rsm().submit(request).await;
+                output.expect("the leader stays").map(|(count, _)| count)
+            };
+            let mut clerk = cluster.clerk();
+            clerk.submit(Named(false)).await;
+            assert_eq!(submit(&cluster, 1, true).await, Some(2));
+            for _ in 0..20 {
+                within_ms(5000, clerk.submit(Named(false))).await.expect("the servers go on");
+            }
+            assert!(cluster.disks.iter().all(|disk| disk.snapshot_size() > 0));
+            (0..SERVERS).for_each(|me| cluster.restart(me));
+            assert_eq!(clerk.submit(Named(false)).await.0, 23);
+            assert_eq!(submit(&cluster, 1, true).await, None);
+            assert_eq!(submit(&cluster, 2, false).await, Some(24));
+        });
+    }
+    check::<Shifted>();
+    check::<Omitting>();
+    check::<Nested>();
+    check::<serde_json::Value>();
+}
+
+/// A state machine that stores a value of type `T`. Its tags do not depend on `T`, as if one type had
+/// been edited in place.
+#[derive(Default)]
+struct Register<T>(T);
+
+impl<T: Data> StateMachine for Register<T> {
+    const ENTRY: Option<Tag> = Some(Tag::new("register entry"));
+    type Command = T;
+    type Output = ();
+
+    fn apply(&mut self, value: T) {
+        self.0 = value;
+    }
+
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        Tag::new("register").encode_into(&self.0, out).expect("the value can be encoded");
+    }
+
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        self.0 = from.get_tagged(Tag::new("register"))?;
+        Ok(())
+    }
+}
+
+#[test]
+fn a_server_that_cannot_read_its_data_names_a_changed_type_as_a_cause() {
+    for (raft_state_bytes_max, data) in [(None, "log"), (Some(1), "snapshot")] {
+        let messages = panics_during(|| {
+            run(async {
+                let old = Cluster::<Register<(u8,)>>::start(1, raft_state_bytes_max);
+                old.clerk().submit((1,)).await;
+                sleep_ms(200).await;
+                (0..SERVERS).for_each(|me| old.crash(me));
+                for me in 0..SERVERS {
+                    let (wiring, disk) = (old.wiring.clone(), old.disks[me].clone());
+                    tokio::spawn(async move {
+                        let peers = wiring.peers("s", me);
+                        let new = Server::<Register<(u8, u8)>>::start(peers, me, disk, None);
+                        wiring.net.add_server(format!("s{me}"), new.services());
+                    });
+                }
+                sleep_ms(5000).await;
+            });
+        });
+        let is_helpful = |message: &String| message.contains(data) && message.contains("changed");
+        assert!(!messages.is_empty() && messages.iter().all(is_helpful), "{messages:?}");
+    }
 }
 
 #[test]

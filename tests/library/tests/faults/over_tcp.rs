@@ -1,0 +1,162 @@
+//! Faults that need sockets or a disk. The servers are set up as `docs/src/own-program.md` says.
+
+use std::{
+    future::{poll_fn, ready},
+    panic::AssertUnwindSafe,
+    path::Path,
+    pin::pin,
+};
+
+use futures::{FutureExt, future::join_all};
+use kvraft::{Clerk, Kv, KvClerk, Rsm, Server, StateMachine};
+use kvraft1::group::{self, GroupClerk, Request};
+use labrpc::{End, Service, tcp::Party};
+use raft::Persister;
+use tarpc::context;
+use tokio::task::{JoinHandle, coop::consume_budget};
+
+use crate::{
+    clusters::{SERVERS, panics_during, sleep_ms, within_ms},
+    unreadable_data::{Counter, Named, Nested, Omitting, Shifted, Unreadable},
+};
+
+/// Runs a scenario on one thread and on the real clock. Fails if it hangs.
+fn run(scenario: impl Future<Output = ()>) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let ended = runtime.expect("a runtime").block_on(async { within_ms(120_000, scenario).await });
+    ended.expect("the scenario has not ended");
+}
+
+fn party() -> Party {
+    Party::new("test", "test").expect("the names are valid")
+}
+
+/// Serves `services` at a free port, and returns an endpoint for them.
+async fn serve(services: labrpc::Server) -> End {
+    let listener = party().listen("127.0.0.1:0").await.expect("any port");
+    let end = party().end(&listener.address().to_string());
+    tokio::spawn(listener.serve(services));
+    end
+}
+
+/// Returns an address for each server of a group. The host is a random loopback address, so that no
+/// other test takes a port while its server restarts.
+fn addresses(servers: usize) -> Vec<String> {
+    let [a, b, c] = rand::random::<[u8; 3]>();
+    (0..servers).map(|me| format!("127.{}.{b}.{}:{}", a | 1, c | 1, 7000 + me)).collect()
+}
+
+fn ends(addresses: &[String]) -> Vec<End> {
+    addresses.iter().map(|address| party().end(address)).collect()
+}
+
+/// A server with a directory and a port.
+struct RealServer<S: StateMachine> {
+    server: Server<S>,
+    persister: Persister,
+    listening: JoinHandle<()>,
+}
+
+impl<S: StateMachine + Default> RealServer<S> {
+    async fn start(folder: &Path, addresses: &[String], me: usize) -> Self {
+        let persister = Persister::open(folder.join(me.to_string()), "test");
+        let persister = persister.expect("the directory is free").replaceable();
+        let listener = party().listen(&addresses[me]).await.expect("the port is free");
+        let peers = ends(addresses).iter().map(End::client).collect();
+        let server = Server::start(peers, me, persister.clone(), Some(200));
+        let raft = server.raft();
+        let services = server.services().with(raft.piece_service()).with(raft.rejoin_service());
+        RealServer { listening: tokio::spawn(listener.serve(services)), server, persister }
+    }
+
+    /// Stops the server, but keeps the handles to it.
+    async fn stop(&mut self) {
+        self.listening.abort();
+        (&mut self.listening).await.expect_err("a listener serves forever");
+        self.server.kill();
+        self.persister.close().await;
+    }
+}
+
+/// The task often has almost none of tokio's budget left, so a future's first poll may do nothing.
+#[test]
+fn large_requests_of_a_busy_task_are_not_mixed() {
+    run(async {
+        let ends_of = |_, Named(text): Named<String>| {
+            ready(Ok([text.as_bytes()[0], text.as_bytes()[text.len() - 1]]))
+        };
+        let end = serve(labrpc::Server::new().with(Service::new("KVServer", ends_of))).await;
+        let end = &end.client::<Named<String>, [u8; 2]>();
+        let mut calls = pin!(join_all(["a", "b", "c"].map(async |letter| {
+            for _ in 0..20 {
+                let reply = end.ask(context::current(), Named(letter.repeat(1100 << 10))).await;
+                assert_eq!(reply.ok(), Some([letter.as_bytes()[0]; 2]), "the first and last byte");
+            }
+        })));
+        let mut spent = [0, 127, 126, 0, 125, 127, 124].into_iter().cycle();
+        poll_fn(|context| {
+            for _ in 0..spent.next().expect("the list repeats") {
+                consume_budget().now_or_never();
+            }
+            calls.as_mut().poll(context)
+        })
+        .await;
+    });
+}
+
+/// A real server exits when any of its tasks panics, so the two callers must be the only ones that do.
+#[test]
+fn an_unreadable_output_makes_only_the_clerk_panic() {
+    async fn call_both_editions<T: Unreadable>() {
+        let (folder, addresses) = (tempfile::tempdir().expect("a folder"), addresses(1));
+        let mut real = RealServer::<Counter<T>>::start(folder.path(), &addresses, 0).await;
+        let mut clerk = Clerk::<Counter<T>>::new(&ends(&addresses));
+        let call = AssertUnwindSafe(clerk.submit(Named(true)));
+        assert!(call.catch_unwind().await.is_err(), "the call has returned");
+        let (mut clerk, mut count) = (Clerk::<Counter<T>>::new(&ends(&addresses)), 0);
+        while real.persister.snapshot_size() == 0 {
+            count = clerk.submit(Named(false)).await.0;
+        }
+        real.stop().await;
+        let _real = RealServer::<Counter<T>>::start(folder.path(), &addresses, 0).await;
+        assert_eq!(clerk.submit(Named(false)).await.0, count + 1);
+
+        let peers = vec![party().end("unused:1").client()];
+        let rsm = Rsm::make(peers, 0, Persister::new(), None, Counter::<T>::default());
+        let mut clerk = GroupClerk::<Counter<T>>::new(&[serve(group::services(&rsm)).await]);
+        let call = AssertUnwindSafe(async {
+            while clerk.try_submit(&mut Request::new(Named(true))).await.is_none() {
+                sleep_ms(20).await;
+            }
+        });
+        assert!(call.catch_unwind().await.is_err(), "the call of 2026 has returned");
+    }
+    fn check<T: Unreadable>(cause: &str) {
+        let messages = panics_during(|| run(call_both_editions::<T>()));
+        let names_cause = |message: &String| message.contains(cause);
+        assert!(messages.len() == 2 && messages.iter().all(names_cause), "{messages:?}");
+    }
+    check::<Shifted>("skip");
+    check::<Omitting>("skip_serializing_if");
+    check::<Nested>("deeper");
+    check::<serde_json::Value>("self-describing");
+}
+
+/// The other servers keep their connections, and must nevertheless reach the new server.
+#[test]
+fn a_server_restarts_in_the_same_process() {
+    run(async {
+        let (folder, addresses) = (tempfile::tempdir().expect("a folder"), addresses(SERVERS));
+        let start = |me| RealServer::<Kv>::start(folder.path(), &addresses, me);
+        let mut servers = join_all((0..SERVERS).map(start)).await;
+        KvClerk::new(&ends(&addresses)).put("k", "v").await;
+        for me in 0..SERVERS {
+            servers[me].stop().await;
+            servers[me] = start(me).await;
+            KvClerk::new(&ends(&addresses)).put("k", "v").await;
+            while servers[me].server.rsm().inspect(|kv| kv.sessions().len()) < me + 2 {
+                sleep_ms(10).await;
+            }
+        }
+    });
+}
