@@ -13,7 +13,7 @@ use crate::{
 /// The cargo features that enable the real servers and their tests. They are off when the labs'
 /// tests are built.
 pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
-    "torture/end-to-end,kvraft/read-index,shardkv/programs";
+    "torture/end-to-end,kvraft/read-index,shardkv/programs,library-tests/servers";
 /// The cargo flag that enables the features with which the real servers are built for fault
 /// injection and benchmarks.
 const TORTURE_FEATURES_FLAG: &str = "--features=torture/real,kvraft/read-index";
@@ -82,6 +82,7 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
             "shardctrler",
             "shardkv",
             "torture",
+            "library-tests",
         ];
         cargo
             .args(packages.map(|name| format_option("package", name)))
@@ -91,6 +92,7 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
                 "--lib",
                 "--test=tcp",
                 "--test=programs",
+                "--test=faults",
                 "--test=some_seconds",
                 "--bin=ctrlerd",
                 "--no-fail-fast",
