@@ -68,9 +68,11 @@ pub async fn idle_timeout_with<T>(
     .await
 }
 
-/// The number of attempts in a row that callers must cancel before the server counts as silent. One
-/// is not enough, because it may have begun just before its caller's deadline.
-const CANCELLED_ATTEMPTS_MAX: u32 = 2;
+/// The number of attempts in a row that callers must cancel before the server counts as silent. At
+/// least one of them must have had its caller's whole deadline, or a slow server would be given up.
+/// The first may have begun late in its call. So may the second, because the clerk of a sharded service
+/// begins every second call with a query.
+const CANCELLED_ATTEMPTS_MAX: u32 = 3;
 
 /// The timeout for a client's attempts at a request. With a fixed timeout, a client whose replies
 /// always take a little longer would never get one. This timeout doubles after every second attempt
@@ -78,7 +80,7 @@ const CANCELLED_ATTEMPTS_MAX: u32 = 2;
 /// A single timeout changes nothing, because it usually means that one server is down.
 ///
 /// A caller whose own deadline is shorter than this timeout cancels every attempt at a silent
-/// server, and would never try another one. So after two cancelled attempts in a row, the next
+/// server, and would never try another one. So after three cancelled attempts in a row, the next
 /// attempt times out before it has begun.
 #[derive(Debug)]
 pub struct AttemptTimer {

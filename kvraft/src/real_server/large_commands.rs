@@ -251,11 +251,11 @@ mod tests {
         });
         let (mut clerk, mut answered) = (KvClerk::new(&ends), Vec::new());
         clerk.group.leader = 1;
-        for _ in 0..3 {
+        for _ in 0..4 {
             let get = clerk.submit_in_turn(Command::Get { key: "k".into() }, async {});
             answered.push(timeout(ANSWER_TIMEOUT / 2, get).await.is_ok());
         }
-        assert_eq!(answered, [false, false, true]);
+        assert_eq!(answered, [false, false, false, true]);
     }
 
     /// In Lab 4, the probe must go to the group that owns the key. It must also use another client
