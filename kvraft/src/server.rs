@@ -81,7 +81,7 @@ impl<S: StateMachine> Server<S> {
     }
 }
 
-// --- Checks that keep an unreadable snapshot from replacing the log. The lab does not need them. ---
+// --- Checks that keep an unreadable snapshot from replacing the log ---
 
 /// Removes the outputs that labgob could not read back from the session table. One of them would
 /// make the whole snapshot unreadable. Their requests become outdated, so that no retry executes

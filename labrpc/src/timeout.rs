@@ -70,8 +70,8 @@ pub async fn idle_timeout_with<T>(
 
 /// The number of attempts in a row that callers must cancel before the server counts as silent. At
 /// least one of them must have had its caller's whole deadline, or a slow server would be given up.
-/// The first may have begun late in its call. So may the second, because the clerk of a sharded service
-/// begins every second call with a query.
+/// The first may have begun late in its call. So may the second, because the clerk of a sharded
+/// service begins every second call with a query.
 const CANCELLED_ATTEMPTS_MAX: u32 = 3;
 
 /// The timeout for a client's attempts at a request. With a fixed timeout, a client whose replies

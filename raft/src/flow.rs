@@ -1,8 +1,8 @@
 //! Flow control: which requests a leader may send to a follower that does not answer.
 //!
-//! The leader repeats an unanswered request with every heartbeat. That is cheap for a small request,
-//! and saves a round trip after a loss. A large one would flood the link to a dead or slow follower,
-//! so the follower gets empty heartbeats instead until it answers.
+//! The leader repeats an unanswered request with every heartbeat. That is cheap for a small
+//! request, and saves a round trip after a loss. A large one would flood the link to a dead or slow
+//! follower, so the follower gets empty heartbeats instead until it answers.
 //!
 //! The lab provides this file, and its tests do not require flow control. To use it, queue requests
 //! with `queue_to_follower`, and call `record_answer` for every reply of the current term.
@@ -20,7 +20,8 @@ use crate::{
 pub(crate) enum Flow {
     /// The follower has answered since we last sent it a request, so it may be sent anything.
     Open,
-    /// The follower may be sent only small requests, until it answers request `since` or a later one.
+    /// The follower may be sent only small requests, until it answers request `since` or a later
+    /// one.
     Probing { since: u64 },
     /// Request `seq` is being sent in pieces. Heartbeats overtake it, so their replies do not show
     /// that it was lost. The follower may be sent only small requests, and only when a heartbeat is
@@ -36,7 +37,8 @@ impl Progress {
 }
 
 impl Core {
-    /// Queues a leader's request to `peer`, or an empty heartbeat if flow control forbids the request.
+    /// Queues a leader's request to `peer`, or an empty heartbeat if flow control forbids the
+    /// request.
     pub(crate) fn queue_to_follower(&mut self, peer: ServerId, mut request: Request) {
         let Role::Leader(leader) = &mut self.role else { return };
         let (flow, seq) = (&mut leader.progress[peer].flow, self.next_seq);
@@ -72,8 +74,8 @@ impl Core {
     }
 
     /// Returns this core, configured for a caller that sends snapshots, and entries above
-    /// [`APPEND_BYTES_MAX`], in pieces. The caller must report the reply to each such request, or its
-    /// failure, because the core does not repeat the request before that.
+    /// [`APPEND_BYTES_MAX`], in pieces. The caller must report the reply to each such request, or
+    /// its failure, because the core does not repeat the request before that.
     pub fn sent_in_pieces(mut self) -> Self {
         self.sends_pieces = true;
         self

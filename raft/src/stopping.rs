@@ -26,8 +26,8 @@ use crate::{
 pub(crate) struct KillSwitch {
     is_killed: AtomicBool,
     /// The thread that is saving the server's state, if any. A test may kill the server from
-    /// [`Persister::watch`](crate::Persister::watch), and `kill` must then not wait for the lock that
-    /// the thread holds.
+    /// [`Persister::watch`](crate::Persister::watch), and `kill` must then not wait for the lock
+    /// that the thread holds.
     saving_thread: Mutex<Option<ThreadId>>,
 }
 
@@ -58,8 +58,8 @@ impl Raft {
     }
 
     /// Waits until the server has been killed, or has stopped after a panic. A service on `kvraft`
-    /// kills its Raft if its state machine panics. A program should then exit, so that its supervisor
-    /// can restart it.
+    /// kills its Raft if its state machine panics. A program should then exit, so that its
+    /// supervisor can restart it.
     ///
     /// # Cancel safety
     /// The future only waits, so it can be dropped at any time.

@@ -30,7 +30,8 @@ impl ShardKvServer {
     /// Starts a server from the state in its storage, if any. Returns immediately.
     ///
     /// If no client has used any of the group's current shards, this server can serve them only
-    /// after it has reached the controller once. To reuse a gid on empty storage, see [`shardctrler::Clerk::join`].
+    /// after it has reached the controller once. To reuse a gid on empty storage, see
+    /// [`shardctrler::Clerk::join`].
     pub fn start(place: Place) -> ShardKvServer {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
         let name = peers[me].server_name().unwrap_or_default();

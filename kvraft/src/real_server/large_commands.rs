@@ -107,8 +107,8 @@ impl KvClerk {
 
     /// Like [`KvClerk::submit_any_size`], but keeps pipelined commands in order. The future `turn`
     /// completes when all earlier commands of the pipeline have completed. If the clerk's first
-    /// server, which is the local one, has answered last, a small command is sent there at once, and
-    /// waits for `turn` only if that attempt fails. Other commands always wait for `turn`.
+    /// server, which is the local one, has answered last, a small command is sent there at once,
+    /// and waits for `turn` only if that attempt fails. Other commands always wait for `turn`.
     pub(crate) async fn submit_in_turn(
         &mut self,
         command: Command,

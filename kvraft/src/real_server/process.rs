@@ -165,8 +165,8 @@ impl ServerProcess {
     /// Serves RPCs until the process receives SIGTERM or SIGINT.
     ///
     /// # Errors
-    /// Returns an error if the disk fails, the server has [stopped](Raft::stopped), the peers belong
-    /// to another group, or the signal handlers cannot be installed.
+    /// Returns an error if the disk fails, the server has [stopped](Raft::stopped), the peers
+    /// belong to another group, or the signal handlers cannot be installed.
     ///
     /// # Cancel safety
     /// Dropping the future stops neither Raft nor the Redis clients, and a failure of the disk

@@ -33,8 +33,9 @@ use crate::{
 pub(super) const MESSAGE_TAG: Tag = Tag::new("labrpc message");
 
 /// The kind of error with which a server reports that its handler has run, but the reply cannot be
-/// encoded. It refuses a request with any other kind. Only this kind survives the trip, because tarpc
-/// writes a kind's number as a signed integer and reads it as an unsigned one, and this number is 0.
+/// encoded. It refuses a request with any other kind. Only this kind survives the trip, because
+/// tarpc writes a kind's number as a signed integer and reads it as an unsigned one, and this
+/// number is 0.
 pub(super) const UNENCODABLE_REPLY: ErrorKind = ErrorKind::NotFound;
 
 /// An encoded request, or one piece of a large one, with the name of its service.

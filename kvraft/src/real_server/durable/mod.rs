@@ -100,8 +100,8 @@ impl DurableBackend {
     }
 
     /// Appends a command to the log, and returns the channel for its result. A retry whose first
-    /// attempt has not been applied yet waits for that attempt's entry, and appends nothing. Nor does
-    /// a retry of a large command that was applied while the retry was on its way.
+    /// attempt has not been applied yet waits for that attempt's entry, and appends nothing. Nor
+    /// does a retry of a large command that was applied while the retry was on its way.
     pub(crate) fn start<S: StateMachine>(
         &self,
         server: &Shared<S>,
@@ -131,8 +131,8 @@ impl DurableBackend {
 /// The clients' calls that this server has appended to its log and not yet applied.
 #[derive(Default)]
 struct PendingCalls {
-    /// The latest call of each client, with the index and term of its entry. A large call stays here
-    /// after it has been applied, until the client's next call.
+    /// The latest call of each client, with the index and term of its entry. A large call stays
+    /// here after it has been applied, until the client's next call.
     latest: HashMap<ClientId, (Serial, (Index, Term))>,
     /// The calls in the order in which they were appended.
     appended: VecDeque<(Index, ClientId)>,

@@ -321,7 +321,8 @@ async fn a_retry_waits_for_the_log_entry_of_the_first_attempt() {
     server.kill();
 }
 
-/// A large command takes long to send, so its first attempt may be applied before the retry arrives.
+/// A large command takes long to send, so its first attempt may be applied before the retry
+/// arrives.
 #[tokio::test]
 async fn a_retry_of_an_applied_large_command_adds_no_second_log_entry() {
     let folder = tempfile::tempdir().expect("a folder");

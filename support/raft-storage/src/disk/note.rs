@@ -52,8 +52,8 @@ impl Persister {
 
     /// Prepares for a clean exit by recording the length of the log, so that the next start notices
     /// if any of it is missing. Then releases the directory, so that it can be opened again. From
-    /// now on [`Persister::flushed`] and [`Persister::save`] never return, so the server acknowledges
-    /// nothing more. Never returns if the disk has failed.
+    /// now on [`Persister::flushed`] and [`Persister::save`] never return, so the server
+    /// acknowledges nothing more. Never returns if the disk has failed.
     ///
     /// # Cancel safety
     /// If the future is dropped, the storage may already have stopped acknowledging. An exit is

@@ -154,8 +154,8 @@ fn callers_follow_a_shard_whose_old_group_never_replies() {
     }
 }
 
-/// A call that starts at a follower reaches the leader with too little time left. The clerk must not
-/// take that as a reason to leave the leader.
+/// A call that starts at a follower reaches the leader with too little time left. The clerk must
+/// not take that as a reason to leave the leader.
 #[test]
 fn callers_get_slow_replies_that_fit_into_their_deadline() {
     for lab in ["kvraft", "shardkv", "kvraft1", "shardkv1"] {

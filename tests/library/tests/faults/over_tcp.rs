@@ -104,7 +104,8 @@ fn large_requests_of_a_busy_task_are_not_mixed() {
     });
 }
 
-/// A real server exits when any of its tasks panics, so the two callers must be the only ones that do.
+/// A real server exits when any of its tasks panics, so the two callers must be the only ones that
+/// do.
 #[test]
 fn an_unreadable_output_makes_only_the_clerk_panic() {
     async fn call_both_editions<T: Unreadable>() {

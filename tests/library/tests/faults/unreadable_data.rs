@@ -204,8 +204,8 @@ fn an_unreadable_output_makes_the_clerk_panic() {
     check::<serde_json::Value>(&["Value", "self-describing"]);
 }
 
-/// A state machine that counts its commands, and whose snapshot is too large to be restored on trial.
-/// If the command is true, its output is unreadable.
+/// A state machine that counts its commands, and whose snapshot is too large to be restored on
+/// trial. If the command is true, its output is unreadable.
 pub(crate) struct Counter<T>(u64, PhantomData<T>);
 
 impl<T> Default for Counter<T> {
@@ -269,8 +269,8 @@ fn an_unreadable_output_does_not_enter_a_snapshot() {
     check::<serde_json::Value>();
 }
 
-/// A state machine that stores a value of type `T`. Its tags do not depend on `T`, as if one type had
-/// been edited in place.
+/// A state machine that stores a value of type `T`. Its tags do not depend on `T`, as if one type
+/// had been edited in place.
 #[derive(Default)]
 struct Register<T>(T);
 
