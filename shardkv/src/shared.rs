@@ -8,6 +8,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    configurations::POLL_INTERVAL,
     directory::EndpointCache,
     machine::{ShardKv, Status},
 };
@@ -38,6 +39,10 @@ impl Shared {
     /// Asks the controller how far this server must catch up. Followers do so too, so that they can
     /// take over while the controller is down.
     pub(crate) async fn learn_catch_up_target(&self, controller: &mut shardctrler::Clerk) {
+        // If a whole cluster is starting, the controller needs as long as we do to elect a leader.
+        while self.rsm.raft().get_state().0 == 0 {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
         let newest = controller.newest().await.num;
         self.catch_up_target.get_or_init(|| newest);
     }
