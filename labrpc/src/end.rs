@@ -145,6 +145,7 @@ pub struct ClientEnd<Req, Resp> {
     /// Whether each call runs in its caller's task. See [`ClientEnd::attended`].
     is_attended: bool,
     /// Whether an unreadable reply causes a panic over TCP too. See [`ClientEnd::strict`].
+    #[cfg_attr(not(feature = "tcp"), expect(dead_code, reason = "only TCP can be lenient"))]
     is_strict: bool,
     types: PhantomData<fn(Req) -> Resp>,
 }
