@@ -151,11 +151,11 @@ fn a_server_restarts_in_the_same_process() {
         let start = |me| RealServer::<Kv>::start(folder.path(), &addresses, me);
         let mut servers = join_all((0..SERVERS).map(start)).await;
         KvClerk::new(&ends(&addresses)).put("k", "v").await;
-        for me in 0..SERVERS {
-            servers[me].stop().await;
-            servers[me] = start(me).await;
+        for (me, real) in servers.iter_mut().enumerate() {
+            real.stop().await;
+            *real = start(me).await;
             KvClerk::new(&ends(&addresses)).put("k", "v").await;
-            while servers[me].server.rsm().inspect(|kv| kv.sessions().len()) < me + 2 {
+            while real.server.rsm().inspect(|kv| kv.sessions().len()) < me + 2 {
                 sleep_ms(10).await;
             }
         }
