@@ -18,7 +18,8 @@ pub(crate) struct Replica<S> {
     pub(crate) applied_bytes: usize,
     /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,
-    /// Calls [`StateMachine::snapshot`]. A [`Server`](crate::Server) adds checks to it.
+    /// Calls [`StateMachine::snapshot`]. A [`Server`](crate::Server) also checks that the snapshot
+    /// can be read, because it will replace the log.
     pub(crate) write_snapshot: WriteSnapshot<S>,
 }
 
