@@ -66,7 +66,11 @@ impl<S: StateMachine + Default> RealServer<S> {
         let server = Server::start(peers, me, persister.clone(), Some(200));
         let raft = server.raft();
         let services = server.services().with(raft.piece_service()).with(raft.rejoin_service());
-        RealServer { listening: tokio::spawn(listener.serve(services)), server, persister }
+        RealServer {
+            listening: tokio::spawn(listener.serve_until_dropped(services)),
+            server,
+            persister,
+        }
     }
 
     /// Stops the server, but keeps the handles to it.
