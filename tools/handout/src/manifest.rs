@@ -69,7 +69,10 @@ pub(crate) fn adapt_workspace(
 ) {
     // Cargo warns about profiles for crates that do not exist.
     for profile in ["dev", "grade"] {
-        remove_keys(&mut manifest["profile"][profile]["package"], omitted);
+        let overrides = &mut manifest["profile"][profile]["package"];
+        remove_keys(overrides, omitted);
+        // An implicit table is left out if it is empty.
+        overrides.as_table_mut().into_iter().for_each(|table| table.set_implicit(true));
     }
     let workspace = &mut manifest["workspace"];
     remove_keys(&mut workspace["dependencies"], omitted);
