@@ -49,7 +49,8 @@ pub enum DecodeError {
     /// The value's tag does not match the requested type.
     #[error(
         "the bytes hold a type other than {type_name}: \
-         tag {found:#010x} at byte {offset}, expected {expected:#010x}"
+         tag {found:#010x} at byte {offset}, expected {expected:#010x}; type arguments count, \
+         even references, so `Op<&T>` is not `Op<T>`"
     )]
     WrongType {
         /// The type that was to be decoded.

@@ -172,7 +172,8 @@ fn decoding_as_another_type_fails() {
     assert_eq!(
         error.to_string(),
         format!(
-            "the bytes hold a type other than errors::Lease: tag {found:#010x} at byte 0, expected {expected:#010x}"
+            "the bytes hold a type other than errors::Lease: tag {found:#010x} at byte 0, expected {expected:#010x}; \
+             type arguments count, even references, so `Op<&T>` is not `Op<T>`"
         )
     );
     assert!(matches!(decode::<u32>(&encode(&1_u64).unwrap()), Err(DecodeError::WrongType { .. })));
