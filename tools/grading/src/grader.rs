@@ -468,7 +468,7 @@ pub(super) fn build_run_spec(
             TraceMode::Off,
             Some(planned.wall),
         );
-        return RunSpec { strict: usual.strict || planned.strict, ..usual };
+        return RunSpec { strict: usual.strict || planned.strict, is_graded: true, ..usual };
     }
     // The search stops by itself, but only after it finishes the current schedule.
     let wall = planned.wall + SEARCH_GRACE_PERIOD;
@@ -485,6 +485,7 @@ pub(super) fn build_run_spec(
     };
     RunSpec {
         play: FaultSelection::Search(search),
+        is_graded: true,
         ..new_run_spec(&planned.case, seed.value, Clock::Virtual, TraceMode::Off, Some(wall))
     }
 }

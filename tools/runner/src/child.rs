@@ -73,6 +73,16 @@ pub async fn run(
     spec: &RunSpec,
     live: Option<&SectionEventCallback>,
 ) -> FinishedRun {
+    run_with_stall_callback(command, spec, live, &|| ()).await
+}
+
+/// Works like [`run`], and keeps calling `on_stall` once the run has seemed to be in an endless loop.
+pub async fn run_with_stall_callback(
+    command: Command,
+    spec: &RunSpec,
+    live: Option<&SectionEventCallback>,
+    on_stall: &(dyn Fn() + Sync),
+) -> FinishedRun {
     let started = Instant::now();
     let killed = oom_kill_count();
     let mut process = match RunProcess::start(command, spec) {
@@ -86,7 +96,7 @@ pub async fn run(
             };
         }
     };
-    let mut exit = process.read_until_exit(spec, live).await;
+    let mut exit = process.read_until_exit(spec, live, on_stall).await;
     let had_oom_kill = oom_kill_count() > killed;
     if exit.is_sigkill() && had_oom_kill {
         exit = ProcessExit::OutOfMemory(peak_child_memory());
@@ -170,6 +180,7 @@ impl RunProcess {
         &mut self,
         spec: &RunSpec,
         live: Option<&SectionEventCallback>,
+        on_stall: &(dyn Fn() + Sync),
     ) -> ProcessExit {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + KILL_DELAY_AFTER_TIME_LIMIT;
         let (mut deadline, last) = (limit, limit * TIME_LIMIT_EXTENSION_FACTOR_MAX);
@@ -196,6 +207,9 @@ impl RunProcess {
             let now = clock.now;
             if let Some(status) = status {
                 break ProcessExit::Ended(status);
+            }
+            if self.inbox.has_stalled() {
+                on_stall();
             }
             if self.inbox.heartbeat_count() != heartbeats && !self.reported {
                 heartbeats = self.inbox.heartbeat_count();

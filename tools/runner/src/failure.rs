@@ -110,7 +110,7 @@ fn describe_failure_kind(failure: &Failure) -> String {
             "you have not written this function yet; HANDOUT.md lists all such functions"
         }
         FailureKind::Check => "a check of the test failed",
-        FailureKind::Panic => "a task of the code under test panicked",
+        FailureKind::Panic => "the code under test panicked",
         FailureKind::Apply => {
             "a server delivered a wrong command or snapshot to its service, or delivered them out of order"
         }
@@ -118,10 +118,10 @@ fn describe_failure_kind(failure: &Failure) -> String {
             "the test exceeded the course's time limit, measured on the test's virtual or real clock"
         }
         FailureKind::Deadlock => "no task can ever run again",
-        FailureKind::Hang => "no progress: an endless loop, or a blocking call that never returns",
+        FailureKind::Hang => "the run was stopped, because it made no progress",
         FailureKind::Slow => "the run made progress, but exceeded its CPU time limit",
         FailureKind::Storm => "a task keeps sending messages without ever waiting",
-        FailureKind::Died => "the process ended before the test did: exit, abort or a signal",
+        FailureKind::Died => "the process ended before the test did",
         FailureKind::Harness => {
             "the test framework has a bug, or the code under test does something that the framework cannot control"
         }

@@ -41,5 +41,6 @@ pub fn new_run_spec(
         seconds_max: None,
         play: FaultSelection::Chance,
         strict: case.kind.is_strict(),
+        is_graded: false,
     }
 }

@@ -3,9 +3,10 @@
 use std::{future, os::fd::AsFd};
 
 use nix::unistd::read;
+use protocol::prints;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use crate::real_paths::correct_printed_paths;
+use crate::{real_paths::correct_printed_paths, sudden_end::split_off_runtime_error};
 
 /// How much of each output stream of a run is kept.
 const KEPT_BYTES_MAX: usize = 64 << 10;
@@ -89,6 +90,16 @@ impl OutputTail {
         String::from_utf8_lossy(&self.bytes).into_owned()
     }
 
+    /// Returns the kept text, without a first line whose start was dropped.
+    fn whole_lines(&self) -> String {
+        let mut text = self.peek();
+        if self.dropped > 0 {
+            text.drain(..text.find('\n').unwrap_or_default());
+        }
+        correct_printed_paths(&mut text);
+        text
+    }
+
     /// Returns the kept bytes as text that ends with a line break, preceded by a note if earlier
     /// bytes were dropped.
     pub fn text(mut self, name: &str) -> String {
@@ -121,6 +132,19 @@ impl Output {
     pub fn text(self) -> String {
         self.stdout.text("standard output") + &self.stderr.text("standard error")
     }
+
+    /// Returns at most `count` of the last lines that the code has printed, with repeats folded.
+    /// The reports of a panic or a fatal error are left out, and so is whatever follows them.
+    pub fn last_prints(&self, count: usize) -> Vec<String> {
+        let [stdout, stderr] = [&self.stdout, &self.stderr].map(OutputTail::whole_lines);
+        let (stderr, _) = split_off_runtime_error(&stderr);
+        let stderr = stderr.split(prints::PANIC_PREFIX).next().unwrap_or_default();
+        // The order between the streams is unknown, so each gets a share.
+        let share = prints::last_lines(stderr, count / 2).len();
+        let mut lines = prints::last_lines(&stdout, count - share);
+        lines.extend(prints::last_lines(stderr, count - lines.len()));
+        lines
+    }
 }
 
 #[cfg(test)]
@@ -134,6 +158,15 @@ mod tests {
         tail.push(b"ld");
         assert_eq!(tail.text("x"), "hello\nworld\n");
         assert_eq!(OutputTail::default().text("x"), "");
+    }
+
+    #[test]
+    fn the_last_prints_come_from_both_streams_and_omit_a_panic() {
+        let mut output = Output::default();
+        output.stdout.push(b"1\n2\n3\n4\n4\n");
+        assert_eq!(output.last_prints(3), ["2", "3", "4 (2 times)"]);
+        output.stderr.push(b"a\nb\npanic at raft/src/lib.rs:1: two\nlines\n");
+        assert_eq!(output.last_prints(3), ["3", "4 (2 times)", "b"]);
     }
 
     #[test]

@@ -2,9 +2,15 @@
 
 use std::{io, os::unix::process::ExitStatusExt, process::ExitStatus, time::Duration};
 
-use protocol::{Failure, FailureKind, JsonLine, RunMessage, RunRecord, RunSpec, Section};
+use protocol::{
+    Failure, FailureKind, JsonLine, RunMessage, RunRecord, RunSpec, Section, SuddenEnd,
+};
 
-use crate::machine::{self, KILLED_FOR_MEMORY, MEMORY_BYTES_MIN};
+use crate::{
+    machine::{self, KILLED_FOR_MEMORY, MEMORY_BYTES_MIN},
+    sudden_end,
+    words::title_line,
+};
 
 /// Longest line a run may send. Without a limit, a broken run could fill our memory.
 const LINE_BYTES_MAX: usize = 16 << 20;
@@ -40,6 +46,9 @@ pub(crate) struct ReceivedMessages {
     /// The number of heartbeats received from the guard thread, which enforces the time limit
     /// inside the run's process.
     heartbeats: u32,
+    has_stalled: bool,
+    has_reached_memory_limit: bool,
+    sudden_end: Option<SuddenEnd>,
 }
 
 impl ReceivedMessages {
@@ -66,6 +75,11 @@ impl ReceivedMessages {
         self.heartbeats
     }
 
+    /// Returns whether the run has seemed to be in an endless loop.
+    pub(crate) fn has_stalled(&self) -> bool {
+        self.has_stalled
+    }
+
     /// Consumes bytes from the socket. Returns the messages about the start or end of a section
     /// that have now arrived completely.
     pub(crate) fn receive(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<RunMessage> {
@@ -84,22 +98,20 @@ impl ReceivedMessages {
         messages
     }
 
-    /// Records a message. Returns it if it marks the start or end of a section, and `None` for a
-    /// heartbeat or a result.
+    /// Records a message. Returns it if it marks the start or end of a section.
     fn record_message(&mut self, message: RunMessage, spec: &RunSpec) -> Option<RunMessage> {
         match &message {
             RunMessage::Begin(title) => self.begun = Some(title.clone()),
             RunMessage::Passed(section) => self.sections.push(section.clone()),
-            RunMessage::Alive => {
-                self.heartbeats += 1;
-                return None;
-            }
-            RunMessage::Done(record) => {
-                self.store_result_if_authentic(record, spec);
-                return None;
-            }
+            RunMessage::Alive => self.heartbeats += 1,
+            RunMessage::Done(record) => self.store_result_if_authentic(record, spec),
+            // Only the code under test would send the other messages in a graded run.
+            _ if spec.is_graded => {}
+            RunMessage::Stalled => self.has_stalled = true,
+            RunMessage::MemoryLimitReached => self.has_reached_memory_limit = true,
+            RunMessage::Ending(end) => self.sudden_end = Some(end.clone()),
         }
-        Some(message)
+        matches!(message, RunMessage::Begin(_) | RunMessage::Passed(_)).then_some(message)
     }
 
     /// Stores the first result whose secret, test and seed match `spec`. A result that does not
@@ -114,8 +126,7 @@ impl ReceivedMessages {
         }
     }
 
-    /// Builds the record of a failure that the parent process detected, such as a crash. The only
-    /// known location is the section of the test that was running.
+    /// Builds the record of a failure that the parent process detected, such as a crash.
     fn into_failure_record(
         self,
         kind: FailureKind,
@@ -125,11 +136,14 @@ impl ReceivedMessages {
     ) -> RunRecord {
         // Avoid `sum`, which returns -0 for an empty list.
         let seconds = self.sections.iter().fold(0.0, |sum, section| sum + section.seconds);
+        let SuddenEnd { seconds, places } =
+            self.sudden_end.unwrap_or(SuddenEnd { seconds, places: Vec::new() });
         let running =
             self.begun.filter(|title| self.sections.last().is_none_or(|last| last.title != *title));
         let message = if self.forged { message + "; it sent a forged result" } else { message };
-        let step = running.map(|title| format!("{title} ...")).unwrap_or_default();
-        let failure = Failure { step, ..Failure::new(kind, message, seconds) };
+        let step =
+            running.map(|title| title_line(&title).trim_end().to_owned()).unwrap_or_default();
+        let failure = Failure { step, places, ..Failure::new(kind, message, seconds) };
         RunRecord {
             failure: Some(failure),
             sections: self.sections,
@@ -154,6 +168,12 @@ pub(crate) fn final_run_record(
     }
     let mut record = verified_record(spec, inbox, exit, wall);
     if let Some(failure) = &mut record.failure {
+        // In an isolated run, the process that died may be that of a server.
+        if failure.kind == FailureKind::Died
+            && let Some(error) = sudden_end::describe_runtime_error(printed)
+        {
+            failure.message = error;
+        }
         let before_test_started = failure.kind == FailureKind::Machine;
         let text = format!("{}\n{printed}", failure.message);
         if let Some(lack) = machine::describe_shortage_in_output(&text, before_test_started) {
@@ -187,7 +207,15 @@ fn verified_record(
     wall: Duration,
 ) -> RunRecord {
     let Some(record) = inbox.record.take() else {
-        let (kind, message) = failure_without_result(exit, wall);
+        let (kind, message) = match exit {
+            _ if inbox.has_reached_memory_limit => {
+                (FailureKind::Died, sudden_end::describe_memory_limit())
+            }
+            ProcessExit::Ended(Ok(status)) => {
+                (FailureKind::Died, sudden_end::describe_status(*status))
+            }
+            _ => failure_without_result(exit, wall),
+        };
         return inbox.into_failure_record(kind, message, spec, wall);
     };
     let problem = match exit {
@@ -269,6 +297,7 @@ mod tests {
             seconds_max: None,
             play: FaultSelection::Chance,
             strict: false,
+            is_graded: false,
         }
     }
 
@@ -380,6 +409,23 @@ mod tests {
             let failed = result_message(|record| record.failure.clone_from(&failure));
             assert_eq!(failure_kind_of_run(&[failed], &exit), Some(FailureKind::Check));
         }
+    }
+
+    /// The code under test can send any message that has no secret.
+    #[test]
+    fn a_graded_run_cannot_add_to_the_report_of_its_end() {
+        let failure_of = |is_graded| {
+            let (spec, mut inbox) = (RunSpec { is_graded, ..spec() }, ReceivedMessages::default());
+            let end = SuddenEnd { seconds: 2.0, places: vec!["a line".into()] };
+            for sent in [RunMessage::Alive, RunMessage::MemoryLimitReached, RunMessage::Ending(end)]
+            {
+                inbox.receive(&sent.to_line(), &spec);
+            }
+            let record = final_run_record(&spec, inbox, &exit_with_raw_status(6), "", WALL_TIME);
+            let failure = record.failure.expect("there is no result");
+            (failure.message.contains("memory"), failure.places.len())
+        };
+        assert_eq!([failure_of(false), failure_of(true)], [(true, 1), (false, 0)]);
     }
 
     #[test]

@@ -8,7 +8,7 @@ use trace::{Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 use crate::{
     HistorySubject, Line, Moment, TracedFailure,
     calls::Call,
-    causes::Cause,
+    causes::{self, Cause},
     evidence::{Evidence, Findings, server_name},
     wrong_read::{self, ReadFault},
 };
@@ -46,6 +46,12 @@ impl fmt::Display for Diagnosis {
 impl Diagnosis {
     /// The text that is printed as the cause if the cause is not known.
     pub const UNKNOWN_CAUSE_TEXT: &str = "not known; the events above do not prove one";
+
+    /// Returns whether a task that waits for a lock on a [blocked](Self::blocked) server explains
+    /// the failure better than this diagnosis, whose suspects do not include a lock.
+    pub fn assumes_no_lock(&self) -> bool {
+        self.cause_id.is_none_or(|id| id == causes::result_not_delivered("").id)
+    }
 
     pub(super) fn new(summary: String, findings: Findings, cause: Option<Cause>) -> Self {
         let Findings { mut lines, blocked } = findings;

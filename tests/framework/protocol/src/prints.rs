@@ -1,5 +1,8 @@
 //! Shortens the output of the code under test, so that a few lines of a report can show it.
 
+/// The start of the line that a run prints to standard error for a panic.
+pub const PANIC_PREFIX: &str = "panic at ";
+
 /// The maximum number of characters that are shown of one printed line.
 const LINE_CHARS_MAX: usize = 100;
 

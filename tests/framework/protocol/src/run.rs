@@ -79,6 +79,14 @@ pub struct RunSpec {
     /// If true, the first warning fails the run. See [`RunRecord::warning`].
     #[serde(default)]
     pub strict: bool,
+    /// If true, the grader's sandbox limits the run's memory, and a [`SuddenEnd`] is not located.
+    #[serde(default)]
+    pub is_graded: bool,
+}
+
+impl RunSpec {
+    /// On Linux, a run that is not graded is stopped at this much resident memory.
+    pub const MEMORY_BYTES_MAX: u64 = 2_000_000_000;
 }
 
 /// How faults are chosen, such as which message is lost or which server crashes after which save.
@@ -169,8 +177,23 @@ pub enum RunMessage {
     /// A heartbeat from the run's guard (its watchdog thread), which has found no problem so far.
     /// The first one is sent just before the code under test starts.
     Alive,
+    /// The run is using the CPU without making progress, so it may turn out to hang.
+    Stalled,
+    /// The run has exceeded [`RunSpec::MEMORY_BYTES_MAX`], and is about to be aborted.
+    MemoryLimitReached,
+    /// The process is about to end without a result.
+    Ending(SuddenEnd),
     /// The run ended. This is the last message.
     Done(Box<RunRecord>),
+}
+
+/// When and where a run's process overflows its stack, exits or is aborted.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SuddenEnd {
+    /// Seconds on the run's own clock.
+    pub seconds: f64,
+    /// The sentences for [`Failure::places`].
+    pub places: Vec<String>,
 }
 
 /// The prefix of a skipped section's line.
@@ -239,8 +262,8 @@ pub enum FailureKind {
     Slow,
     /// A message storm: more messages in one millisecond of virtual time than any solution needs.
     Storm,
-    /// The process ended without a valid record (abort, exit, stack overflow, kill). Set by the
-    /// parent.
+    /// The process ended without a valid record (abort, exit, stack overflow, too much memory,
+    /// kill). Set by the parent.
     Died,
     /// The test framework itself is at fault (for example: same seed, two different traces). Set by
     /// the parent.

@@ -22,6 +22,7 @@ use crate::{
     checks::{BrokenRule, Checks, MessageStorm, Proof},
     habits,
     lock::Lock,
+    panics,
     payloads::PreviousPayloads,
     places, record,
     scheduler::Scheduler,
@@ -207,6 +208,7 @@ impl Sim {
 
     /// Like `fail`, with the given kind of failure and source location.
     pub fn fail_at(&self, kind: FailureKind, message: impl Display, at: &Location<'_>) -> ! {
+        panics::let_other_threads_catch_up(self);
         match kind {
             FailureKind::Check => self.attribute_failure(Proof::Check),
             FailureKind::Apply => self.attribute_failure(Proof::SafetyViolation),
@@ -414,7 +416,7 @@ impl Sim {
     }
 
     /// Fails the run because it makes no progress. The failure's location is the test's current
-    /// line.
+    /// line, if the report has one.
     pub(crate) fn fail_as_stalled(
         &self,
         kind: FailureKind,
@@ -473,6 +475,11 @@ impl Sim {
     /// Returns the failure, if there is one yet, with what every server was doing at that time.
     pub(crate) fn failure(&self) -> Option<Failure> {
         self.shared.notes.lock().failure.clone()
+    }
+
+    /// Returns whether a failure has been recorded, or false if finding out would block.
+    pub(crate) fn is_known_to_have_failed(&self) -> bool {
+        self.shared.notes.try_lock().is_some_and(|notes| notes.failure.is_some())
     }
 
     pub(crate) fn sections(&self) -> Vec<Section> {

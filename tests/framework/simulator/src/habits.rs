@@ -11,7 +11,7 @@ use std::{
 
 use protocol::FailureKind;
 
-use crate::places;
+use crate::places::{self, BlockingCall};
 
 /// The stack of the first call whose caller had chosen a deadline in tarpc's context.
 static CALL_WITH_DEADLINE: OnceLock<Backtrace> = OnceLock::new();
@@ -64,6 +64,30 @@ fn note_on_panic(message: &str) -> Option<&'static str> {
     // An error at byte 0 comes from empty input, and not from a field.
     let has_other_cause = has("at byte 0") || has("self-describing");
     (has("decoding ") && has(" at byte ") && !has_other_cause).then_some(SKIPPED_FIELD_NOTE)
+}
+
+/// Explains why the test's thread sleeps for good. `call` is what its stack shows, if anything.
+pub(crate) fn describe_blocking_call(call: Option<BlockingCall>) -> &'static str {
+    match call {
+        Some(BlockingCall::Sleep) => {
+            "`std::thread::sleep` blocks all tasks; use `tokio::time::sleep(…).await` instead"
+        }
+        Some(BlockingCall::Lock) => {
+            "the code waits for a lock of `std::sync` that is never released; a guard may still be \
+             alive in the same statement, in a caller, or across an `.await`"
+        }
+        Some(BlockingCall::Receive) => {
+            "waiting for a channel of `std::sync::mpsc` blocks all tasks; use `tokio::sync::mpsc` \
+             instead"
+        }
+        Some(BlockingCall::Condvar) => {
+            "waiting for a `Condvar` blocks all tasks; use `tokio::sync::Notify` instead"
+        }
+        Some(BlockingCall::Join) => {
+            "joining a thread blocks all tasks; use `tokio::spawn`, and await its handle"
+        }
+        None => "a blocking call that never returns is the cause",
+    }
 }
 
 /// Returns a line for each place that has started a blocking task that is still running.

@@ -3,10 +3,13 @@
 //! Most frames are irrelevant, because they belong to the standard library, tokio or the framework.
 //! Only the labs' frames are shown or, if there are none, the tests' frames.
 
-use std::{backtrace::Backtrace, fmt, fs, path::Path, sync::OnceLock};
+use std::{backtrace::Backtrace, collections::BTreeMap, fmt, fs, path::Path, sync::OnceLock};
 
 /// The maximum number of stack frames that a report shows.
 const SHOWN_FRAMES_MAX: usize = 6;
+
+/// A line that is on a stack this often belongs to a recursion that may have overflowed it.
+const RECURSION_DEPTH_MIN: usize = 20;
 
 /// The provided crates that the labs build on. Their frames are attributed to the caller.
 const PROVIDED_CRATES: [&str; 4] = ["labgob/", "labrpc/", "support/", "tools/"];
@@ -58,32 +61,83 @@ pub(crate) struct RelevantFrames {
 
 /// Returns the relevant part of a backtrace.
 pub(crate) fn relevant_frames_of(stack: &Backtrace) -> RelevantFrames {
-    relevant_frames(parse_backtrace(
-        &stack.to_string(),
-        &std::env::current_dir().unwrap_or_default(),
-    ))
+    relevant_frames(all_frames_of(stack))
+}
+
+/// Returns all frames of a backtrace that are in the workspace, innermost first.
+pub(crate) fn all_frames_of(stack: &Backtrace) -> Vec<SourceLine> {
+    parse_backtrace(&stack.to_string(), &std::env::current_dir().unwrap_or_default())
 }
 
 /// Selects the relevant frames from a list that is ordered innermost first.
-fn relevant_frames(all: Vec<SourceLine>) -> RelevantFrames {
+pub(crate) fn relevant_frames(all: Vec<SourceLine>) -> RelevantFrames {
     let test = all.iter().rfind(|place| place.is_in_test_code()).cloned();
+    let mut places: Vec<SourceLine> = frames_to_show(&all).cloned().collect();
+    // A closure or an inlined function may share its line with its caller, which has the name.
+    places.reverse();
+    places.dedup_by(|inner, outer| inner.is_at(&outer.file, outer.line));
+    places.reverse();
+    places.truncate(SHOWN_FRAMES_MAX);
+    RelevantFrames { places, test }
+}
+
+/// Returns the labs' frames or, if there are none, the tests' frames.
+pub(crate) fn frames_to_show(all: &[SourceLine]) -> impl Iterator<Item = &SourceLine> {
     let has_labs = all.iter().any(SourceLine::is_in_lab_code);
-    let shown = |place: &SourceLine| {
-        if has_labs { place.is_in_lab_code() } else { place.is_in_test_code() }
-    };
-    RelevantFrames { places: all.into_iter().filter(shown).take(SHOWN_FRAMES_MAX).collect(), test }
+    all.iter().filter(move |it| if has_labs { it.is_in_lab_code() } else { it.is_in_test_code() })
 }
 
-/// Returns whether the backtrace is inside `std::thread::sleep`, which no task may call.
-pub(crate) fn is_in_thread_sleep(stack: &Backtrace) -> bool {
-    has_sleep_frame(&stack.to_string())
+/// Returns the lines that a deep recursion has passed, each with the number of its frames.
+pub(crate) fn recursive_calls(all: &[SourceLine]) -> Vec<(&SourceLine, usize)> {
+    let mut counts: Vec<(&SourceLine, usize)> = Vec::new();
+    for place in frames_to_show(all) {
+        match counts.iter_mut().find(|(known, _)| *known == place) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((place, 1)),
+        }
+    }
+    counts.retain(|(_, count)| *count >= RECURSION_DEPTH_MIN);
+    // A closure or an inlined function may share its line with its caller.
+    counts.dedup_by(|(one, _), (other, _)| one.is_at(&other.file, other.line));
+    counts.truncate(SHOWN_FRAMES_MAX);
+    counts
 }
 
-/// Returns whether a printed backtrace has a frame for `std::thread::sleep`. The name is matched
-/// loosely, because the standard library has moved `sleep` between its modules.
-fn has_sleep_frame(stack: &str) -> bool {
-    let functions = stack.lines().filter_map(|line| Some(line.trim_start().split_once(": ")?.1));
-    functions.into_iter().any(|name| name.starts_with("std::thread::") && name.ends_with("::sleep"))
+/// A call of the standard library that blocks its thread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum BlockingCall {
+    Sleep,
+    Lock,
+    Receive,
+    Condvar,
+    Join,
+}
+
+/// Returns the blocking call that the backtrace is inside, if it is a well-known one.
+pub(crate) fn blocking_call_in(stack: &Backtrace) -> Option<BlockingCall> {
+    innermost_blocking_call(&stack.to_string())
+}
+
+/// Finds a blocking call in a printed backtrace. Functions and files are matched loosely, because
+/// the standard library moves them between its modules.
+fn innermost_blocking_call(stack: &str) -> Option<BlockingCall> {
+    const FILES: [(&str, BlockingCall); 4] = [
+        ("/sync/condvar", BlockingCall::Condvar),
+        ("/sync/mutex", BlockingCall::Lock),
+        ("/sync/rwlock", BlockingCall::Lock),
+        ("/sync/mpmc", BlockingCall::Receive),
+    ];
+    const THREAD_FUNCTIONS: [(&str, BlockingCall); 2] =
+        [("::sleep", BlockingCall::Sleep), ("::join", BlockingCall::Join)];
+    stack.lines().find_map(|line| {
+        let found = if let Some((_, file)) = line.split_once("/library/std/src/") {
+            FILES.iter().find(|(folder, _)| format!("/{file}").contains(folder))
+        } else {
+            let is_of_threads = line.contains("std::") && line.contains("::thread::");
+            THREAD_FUNCTIONS.iter().find(|(name, _)| is_of_threads && line.ends_with(name))
+        };
+        found.map(|(_, call)| *call)
+    })
 }
 
 /// Returns what a task is blocked by, if the backtrace shows that it waits for a tokio lock, a
@@ -122,26 +176,27 @@ pub(crate) fn backtrace_hint() -> Option<String> {
 /// location on the next. Frames outside the workspace are omitted.
 fn parse_backtrace(stack: &str, working_folder: &Path) -> Vec<SourceLine> {
     let (mut places, mut function) = (Vec::new(), "");
+    // Parsing a frame reads files, and a recursion repeats the same frame many thousand times.
+    let mut known = BTreeMap::new();
     for line in stack.lines().map(str::trim_start) {
         let Some(at) = line.strip_prefix("at ") else {
             function =
                 line.split_once(": ").filter(|(n, _)| is_number(n)).map_or(line, |(_, name)| name);
             continue;
         };
-        let Some((file, line)) = parse_file_and_line(at) else { continue };
-        // The standard library prints paths below the working folder in relative form.
-        let path = working_folder.join(file.strip_prefix("./").unwrap_or(file));
-        let Some(file) =
-            workspace_relative_path(&path).filter(|_| !is_macro_generated_line(&path, line))
-        else {
-            continue;
-        };
-        let place = SourceLine { function: short_function_name(function), file, line };
-        if places.last() != Some(&place) {
-            places.push(place);
-        }
+        let place = known.entry((function, at));
+        places.extend(place.or_insert_with(|| parse_frame(function, at, working_folder)).clone());
     }
     places
+}
+
+/// Parses the location of one frame. Returns `None` if it is outside the workspace.
+fn parse_frame(function: &str, at: &str, working_folder: &Path) -> Option<SourceLine> {
+    let (file, line) = parse_file_and_line(at)?;
+    // The standard library prints paths below the working folder in relative form.
+    let path = working_folder.join(file.strip_prefix("./").unwrap_or(file));
+    let file = workspace_relative_path(&path).filter(|_| !is_macro_generated_line(&path, line))?;
+    Some(SourceLine { function: short_function_name(function), file, line })
 }
 
 fn is_number(text: &str) -> bool {

@@ -119,6 +119,7 @@ fn run_for_debugger(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         seconds_max: None,
         play: FaultSelection::Chance,
         strict: case.about.kind.is_strict(),
+        is_graded: false,
     };
     let wire = RunOutput::terminal();
     run::run_on_new_thread(*case, spec, wire.clone());

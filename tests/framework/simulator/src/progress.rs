@@ -7,6 +7,9 @@ use std::time::Duration;
 /// the event count advances within this much CPU time, some task will never wait.
 const STALL_TIME_LIMIT: Duration = Duration::from_secs(10);
 
+/// A run that has used this much CPU time without progress is probably in an endless loop.
+const SUSPICION_TIME: Duration = Duration::from_millis(200);
+
 /// A sample of a run's state.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ProgressSample {
@@ -74,6 +77,11 @@ impl StallDetector {
     /// Creates the tracker for a run that may use `limit` of CPU time.
     pub(crate) fn new(limit: Duration) -> Self {
         Self { limit, stuck: limit.min(STALL_TIME_LIMIT), last: ProgressSample::default() }
+    }
+
+    /// Returns whether the latest sample, `look`, suggests that the run will turn out to loop.
+    pub(crate) fn suspects_loop(&self, look: ProgressSample) -> bool {
+        look.cpu - self.last.cpu >= SUSPICION_TIME
     }
 
     /// Records a sample, and returns the problem that it shows, if any.

@@ -2,13 +2,14 @@
 
 use protocol::{Failure, FailureKind, RunMessage, RunRecord, RunSpec};
 
-use crate::{context::Sim, recorder::Recorder, wire::RunOutput};
+use crate::{context::Sim, recorder::Recorder, system::dying, wire::RunOutput};
 
 /// Sends this run's record, which is its last message. Both the test's thread and the watchdog
 /// thread may call this. The first caller sends the record and the other waits until it is sent,
 /// because both exit the process afterwards.
 pub(crate) fn report_run_once(sim: &Sim, recorder: Option<&Recorder>) {
     sim.shared.reported.call_once(|| send_run_record(sim, recorder));
+    dying::release();
 }
 
 fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {

@@ -124,6 +124,14 @@ impl Recorder {
         Some((format!("{:016x}", tape.hash.finish()), tape.events))
     }
 
+    /// Flushes the file, unless a thread is writing an event.
+    pub(crate) fn flush_if_unlocked(&self) {
+        if let Some(mut tape) = self.tape.as_ref().and_then(|tape| tape.try_lock()) {
+            let flushed = tape.file.as_mut().map(BufWriter::flush);
+            tape.stop_on_error(flushed);
+        }
+    }
+
     /// Returns whether all events are recorded, rather than only checked.
     pub(crate) fn is_tracing(&self) -> bool {
         self.tape.is_some()

@@ -1,7 +1,6 @@
 //! Executes a run, from its specification to its record.
 
 use std::{
-    backtrace::Backtrace,
     panic::{AssertUnwindSafe, PanicHookInfo},
     time::Duration,
 };
@@ -16,10 +15,11 @@ use crate::{
     context::Sim,
     guard, habits,
     idle::ClockJumps,
-    places, processes,
+    panics, processes,
     record::{report_run_once, report_start_failure},
     recorder::Recorder,
     scheduler::Scheduler,
+    sudden_end,
     system::{clock, entropy, stuck},
     waits,
     wire::RunOutput,
@@ -150,7 +150,8 @@ async fn run_test_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &Clock
             &format!("cannot start a thread: {error}"),
         );
     }
-    install_panic_hook(&sim);
+    panics::install_hook(&sim);
+    sudden_end::prepare(&sim.shared.spec);
     // The first heartbeat tells the parent that the code under test is about to start.
     sim.run_output().send(&RunMessage::Alive);
     let usual_limit =
@@ -170,6 +171,7 @@ async fn run_test_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &Clock
         },
         () = tokio::time::sleep(limit) => note_time_limit(&sim, limit, jumps, &mut body).await,
     }
+    sudden_end::wait_if_ending();
     report_run_once(&sim, recorder.as_ref());
 }
 
@@ -177,6 +179,7 @@ async fn run_test_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &Clock
 /// because no event was left, which is a deadlock.
 async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: impl Future) {
     let standstill = jumps.deadlocked_since();
+    panics::let_other_threads_catch_up(sim);
     let standing = waits::locate_waiting_tasks(sim, body).await;
     let (kind, message) = match standstill {
         Some(since) => {
@@ -196,55 +199,6 @@ async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: i
         }
     };
     sim.fail_as_stalled(kind, message, standing);
-}
-
-/// Installs a hook that makes a panic in any task fail the run. Without the hook, tokio would catch
-/// the panic and the run would continue.
-fn install_panic_hook(sim: &Sim) {
-    let sim = sim.clone();
-    std::panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
-        let message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
-        let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
-        let file = &*places::normalize_path(file);
-        let kind = failure_kind_of_panic_in(file);
-        // In an unfinished lab, the tasks of every server hit the same `todo!()`, so print that
-        // panic only once.
-        let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
-        if !is_echo {
-            eprintln!("panic at {file}:{line}: {message}");
-            places::full_backtrace_if_requested()
-                .into_iter()
-                .for_each(|stack| eprintln!("stack of that panic:\n{stack}"));
-        }
-        let callers =
-            if sim.failure().is_none() { describe_callers(file, line) } else { Vec::new() };
-        sim.note_failure_with(kind, message, file, line, callers);
-    }));
-}
-
-/// Returns the callers of this line that belong to a lab or a test. If a request was being
-/// delivered, also returns where it was sent.
-fn describe_callers(file: &str, line: u32) -> Vec<String> {
-    let callers = |verb: &str, stack: &Backtrace| -> Vec<String> {
-        let places = places::relevant_frames_of(stack).places;
-        places
-            .iter()
-            .filter(|place| !place.is_at(file, line))
-            .map(|place| format!("{verb} {place}"))
-            .collect()
-    };
-    let mut all = callers("called from", &Backtrace::force_capture());
-    if let Some(sent_at) = tasks::sent_at() {
-        all.extend(callers("the request was sent at", &sent_at).into_iter().take(1));
-    }
-    all.extend(places::backtrace_hint());
-    all
-}
-
-/// Classifies a panic. In a test's own file it is a failed check. Anywhere else it is a bug in the
-/// code under test.
-fn failure_kind_of_panic_in(file: &str) -> FailureKind {
-    if file.starts_with("tests/") { FailureKind::Check } else { FailureKind::Panic }
 }
 
 #[cfg(test)]
@@ -369,12 +323,5 @@ mod tests {
         let streams: std::collections::BTreeSet<u64> =
             std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(entropy_seed).collect();
         assert_eq!(streams.len(), 65);
-    }
-
-    #[test]
-    fn a_failed_check_is_not_classified_as_a_panic() {
-        let kinds = ["tests/suites/raft-suite/src/config.rs", "raft/src/node.rs"]
-            .map(failure_kind_of_panic_in);
-        assert_eq!(kinds, [FailureKind::Check, FailureKind::Panic]);
     }
 }

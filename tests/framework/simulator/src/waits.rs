@@ -10,15 +10,10 @@ use protocol::{TaskLocation, TaskState, course::lab_of_part};
 use crate::{
     Sim,
     places::{self, RelevantFrames, SourceLine},
-    system::stuck,
 };
 
 /// Printed instead of a location for a task that nothing can wake.
 const NO_WAKER_TEXT: &str = "for a future that will never wake its task";
-
-/// The hint that a report prints below the backtrace of a thread that was in `std::thread::sleep`.
-const THREAD_SLEEP_HINT: &str = "the thread sleeps in std::thread::sleep: that blocks all other tasks and stops virtual time; \
-                     use tokio::time::sleep(…).await instead";
 
 /// The maximum number of servers or other task owners that one line of the report names.
 const OWNERS_PER_LINE_MAX: usize = 3;
@@ -75,22 +70,37 @@ pub(crate) async fn locate_waiting_tasks(sim: &Sim, body: impl Future) -> StallR
     StallReport { test, places, tasks }
 }
 
-/// Returns where the test's thread is running or blocked.
-pub(crate) fn describe_test_thread_location() -> StallReport {
-    let Some(stack) = stuck::test_thread_backtrace() else { return StallReport::default() };
-    let RelevantFrames { places, test } = places::relevant_frames_of(&stack);
-    let verbs = iter::once("the test's thread was at").chain(iter::repeat("called from"));
-    let mut places: Vec<String> =
-        places.iter().zip(verbs).map(|(place, verb)| format!("{verb} {place}")).collect();
-    if places::is_in_thread_sleep(&stack) {
-        places.push(THREAD_SLEEP_HINT.to_owned());
+/// Describes where the test's thread is running or blocked, given several samples of its stack.
+pub(crate) fn describe_test_thread_location(samples: &[Backtrace]) -> StallReport {
+    let mut samples: Vec<_> = samples.iter().map(places::all_frames_of).collect();
+    samples.retain(|frames| places::frames_to_show(frames).next().is_some());
+    let is_in_lab = |frames: &Vec<SourceLine>| frames.iter().any(SourceLine::is_in_lab_code);
+    if samples.iter().any(is_in_lab) {
+        // The test's line would only distract from that of the solution.
+        samples.retain(is_in_lab);
+        samples.iter_mut().for_each(|frames| frames.retain(SourceLine::is_in_lab_code));
     }
-    StallReport { test, places, tasks: Vec::new() }
+    let RelevantFrames { places, test } = places::relevant_frames(frames_from_loop(samples));
+    StallReport { test, places: describe_frames(&places), tasks: Vec::new() }
 }
 
-/// Returns the innermost line of a lab or a test that the test's thread is executing.
-pub(crate) fn current_source_line() -> Option<SourceLine> {
-    places::relevant_frames_of(&stuck::test_thread_backtrace()?).places.into_iter().next()
+/// Returns the first sample without the calls that return between samples, so that it begins in the
+/// function that has the loop. That is the outermost function whose line differs between samples.
+fn frames_from_loop(samples: Vec<Vec<SourceLine>>) -> Vec<SourceLine> {
+    let Some(first) = samples.first() else { return Vec::new() };
+    let shared = |other: &Vec<SourceLine>| {
+        first.iter().rev().zip(other.iter().rev()).take_while(|(one, other)| one == other).count()
+    };
+    let kept = samples.iter().map(shared).min().unwrap_or_default() + 1;
+    first[first.len().saturating_sub(kept)..].to_vec()
+}
+
+/// Returns a sentence for each frame of a running thread, innermost first.
+pub(crate) fn describe_frames(places: &[SourceLine]) -> Vec<String> {
+    let is_in_lab = places.first().is_some_and(SourceLine::is_in_lab_code);
+    let first = if is_in_lab { "the code was at" } else { "the test's thread was at" };
+    let verbs = iter::once(first).chain(iter::repeat("called from"));
+    places.iter().zip(verbs).map(|(place, verb)| format!("{verb} {place}")).collect()
 }
 
 /// Returns the location that occurs most often among the successful samples.
@@ -256,6 +266,22 @@ mod tests {
                 "the test's thread was most often at raft/src/log.rs:2 (2 of 3 stack samples showed this line)"
             ]
         );
+    }
+
+    /// A loop in line 20 calls two functions, one of which calls a third.
+    #[test]
+    fn a_loop_is_shown_before_the_functions_that_it_calls() {
+        let lines_shown = |samples: &[&[u32]]| {
+            let frame = |line: &u32| SourceLine {
+                function: String::new(),
+                file: "raft/src/lib.rs".into(),
+                line: *line,
+            };
+            let samples = samples.iter().map(|lines| lines.iter().map(frame).collect()).collect();
+            frames_from_loop(samples).iter().map(|place| place.line).collect::<Vec<_>>()
+        };
+        assert_eq!(lines_shown(&[&[1, 10, 21, 30], &[11, 21, 30], &[5, 22, 30]]), [21, 30]);
+        assert_eq!(lines_shown(&[&[1, 10, 30], &[1, 10, 30]]), [1, 10, 30]);
     }
 
     #[test]

@@ -14,7 +14,7 @@ use std::{
 
 use protocol::{Failure, JsonLine, RunMessage, RunSpec};
 
-use crate::lock::Lock;
+use crate::{lock::Lock, system::dying};
 
 /// The destination of a run's messages. Clones share it.
 #[derive(Clone)]
@@ -51,7 +51,7 @@ impl RunOutput {
         let wait = move || {
             let mut byte = [0];
             while matches!(socket.read(&mut byte), Ok(1)) {}
-            std::process::exit(1);
+            exit_without_parent();
         };
         std::thread::Builder::new().name("parent".into()).spawn(wait).map(drop)
     }
@@ -78,11 +78,17 @@ impl RunOutput {
             Destination::Parent(socket) => {
                 let mut socket = socket.lock();
                 if socket.write_all(&message.to_line()).is_err() {
-                    std::process::exit(1);
+                    exit_without_parent();
                 }
             }
         }
     }
+}
+
+/// Ends the process because its parent is gone, so nobody needs to know where it ends.
+fn exit_without_parent() {
+    dying::release();
+    std::process::exit(1);
 }
 
 /// Formats a message for the terminal.
@@ -90,7 +96,10 @@ fn format_for_terminal(message: &RunMessage) -> String {
     match message {
         RunMessage::Begin(title) => format!("{title} ...\n"),
         RunMessage::Passed(section) => format!("{}\n", section.line),
-        RunMessage::Alive => String::new(),
+        RunMessage::Alive
+        | RunMessage::Stalled
+        | RunMessage::MemoryLimitReached
+        | RunMessage::Ending(_) => String::new(),
         RunMessage::Done(record) => match &record.failure {
             None => {
                 let warning =

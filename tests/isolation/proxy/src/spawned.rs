@@ -84,11 +84,17 @@ impl ChildProcess {
         // The process may still be exiting, so wait for it.
         let end = self.kill_process().and_then(|process| waitpid(process, None).ok());
         match end {
+            // The sandbox refuses the signal that `abort` sends, so that ends with an invalid access.
+            Some(WaitStatus::Signaled(
+                _,
+                Signal::SIGABRT | Signal::SIGSEGV | Signal::SIGTRAP,
+                _,
+            )) => "the code aborted the process, as `std::process::abort` does".to_owned(),
             Some(WaitStatus::Signaled(_, signal, _)) if signal != Signal::SIGKILL => {
                 format!("the process was killed by {signal}")
             }
             Some(WaitStatus::Exited(_, code)) => {
-                format!("the process exited with status {code}")
+                format!("the process exited, as `std::process::exit({code})` does")
             }
             // Our own SIGKILL cannot be told from that of another process.
             _ => "the process sent a malformed message, or was killed by SIGKILL".to_owned(),

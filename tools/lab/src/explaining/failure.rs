@@ -63,7 +63,10 @@ impl Findings {
     /// Reads and diagnoses the run's trace, if it has failed and has one.
     pub(crate) fn read(outcome: &JobOutcome) -> Self {
         let failure = outcome.record.failure.as_ref();
-        let is_needed = failure.is_some_and(|failure| !is_handout_todo_panic(failure));
+        // The last events of a run that has died are lost, or only look like its cause.
+        let is_needed = failure.is_some_and(|failure| {
+            !is_handout_todo_panic(failure) && failure.kind != FailureKind::Died
+        });
         match outcome.trace.as_deref().filter(|_| is_needed).map(Trace::read) {
             None => Self::default(),
             Some(Ok(trace)) => {
@@ -145,7 +148,12 @@ impl Report {
         let has_cause = cause.is_some() || outcome.record.broken_rule.is_some();
         let mut explanation = explain_failure(&outcome.record, failure, diagnosis.as_ref());
         explanation.add(Part::Notes, &notes);
-        let diagnosed = add_diagnosis(&mut explanation, diagnosis.as_ref(), cause);
+        // A diagnosis sees only messages, so a task that waits for a lock is better evidence.
+        let has_lock = task_lines::is_stuck_on_lock(&outcome.record, diagnosis.as_ref());
+        let is_guess = has_lock && diagnosis.as_ref().is_some_and(Diagnosis::assumes_no_lock);
+        let cause = cause.or(diagnosis.as_ref().map(|_| Diagnosis::UNKNOWN_CAUSE_TEXT));
+        let diagnosed =
+            add_diagnosis(&mut explanation, diagnosis.as_ref(), cause.filter(|_| !is_guess));
         let timeline = trace.as_ref().filter(|trace| trace.has_processes());
         let last_events = timeline.map(last_events::end_of_timeline);
         explanation.add(Part::LastEvents, last_events.as_deref().unwrap_or_default());
@@ -260,8 +268,10 @@ fn explain_failure(
     // The tasks are chosen separately, and the note about skipped checks follows the results.
     let tasks = record.tasks.iter().map(|tasks| &tasks.sentence);
     let elsewhere: Vec<&String> = tasks.chain(&record.unchecked).collect();
+    let has_stack = failure.kind == FailureKind::Panic || replay::is_cut_short(failure);
+    let part = if has_stack { Part::Stack } else { Part::Places };
     for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
-        explanation.add(Part::Places, &indented(place, 4));
+        explanation.add(part, &indented(place, 4));
     }
     // A diagnosis or a stated cause is more precise than the servers' states. In real time there
     // may be no other evidence.
@@ -289,7 +299,6 @@ fn add_diagnosis(
             facts += &line;
         }
     }
-    let cause = cause.or(diagnosis.map(|_| Diagnosis::UNKNOWN_CAUSE_TEXT));
     let cause = cause.map(|cause| wrap(cause, "    cause: ", &" ".repeat(11), WRAP_COLUMN));
     let cause = cause.unwrap_or_default();
     explanation.add(Part::Cause, &cause);

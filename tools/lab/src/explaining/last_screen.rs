@@ -35,6 +35,9 @@ enum Promise {
     Fault,
     /// The run has reached a `todo!`.
     Unwritten,
+    /// The code has stopped the whole run, at a known line. The checks of rules would only repeat
+    /// that, which takes long.
+    CutShort,
     /// A server has broken a rule. The causes that tests state assume that none has.
     BrokenRule,
     /// The test has stated the cause, or the failure is at a line of the solution.
@@ -55,9 +58,10 @@ impl Promise {
         };
         match failure.kind {
             _ if is_todo_panic(failure) => Self::Unwritten,
+            FailureKind::Hang | FailureKind::Died => Self::CutShort,
             _ if outcome.record.broken_rule.is_some() => Self::BrokenRule,
             _ if failure.stated_cause().is_some() => Self::Evident,
-            FailureKind::Panic | FailureKind::Hang | FailureKind::Storm => Self::Evident,
+            FailureKind::Panic | FailureKind::Storm => Self::Evident,
             FailureKind::TimeLimit | FailureKind::Slow => Self::Costly,
             _ if is_raft(&outcome.record.part) && failure.explanation().is_some() => {
                 Self::Suspected
@@ -131,7 +135,7 @@ impl FailedRuns {
     /// If an official test of a whole part has failed, returns the failed run of the first rule
     /// whose check fails. Such a check arranges one race, so it explains more than a diagnosis.
     async fn failed_rule(&self, plan: &Plan) -> Option<(Job, JobOutcome)> {
-        let is_settled = self.0.iter().any(|(_, run)| Promise::of(run) <= Promise::Unwritten);
+        let is_settled = self.0.iter().any(|(_, run)| Promise::of(run) <= Promise::CutShort);
         let (failed, _) = self.0.iter().find(|(job, _)| is_official(&job.case))?;
         if is_settled || plan.beyond.is_empty() {
             return None;
@@ -202,8 +206,7 @@ async fn trace_and_diagnose(
     session: &JobContext,
     (job, mut outcome): (Job, JobOutcome),
 ) -> (Job, JobOutcome, Findings) {
-    // A hang would take as long again, and its first run has already shown where it is.
-    if outcome.trace.is_none() && !outcome.record.failure.as_ref().is_some_and(replay::is_hang) {
+    if outcome.trace.is_none() {
         replay::rerun_failure_with_tracing(session, &job, &mut outcome).await;
     }
     let findings = Findings::read(&outcome);

@@ -5,11 +5,15 @@
 pub(crate) enum Part {
     /// The failure's location and message.
     Message,
+    /// The lines that the code was executing when it panicked, hung or died.
+    Stack,
+    /// The tasks that wait for a lock, if one of them belongs to a stuck server.
+    LockedTasks,
     /// The kind of failure, unless it is a failed check.
     Kind,
     /// The step of the test that was in progress.
     Step,
-    /// The callers of a panic, the line of an endless loop, and habits that do not work in a run.
+    /// The sender of a storm of messages, and habits that do not work in a run.
     Places,
     /// The state of each server or process.
     Servers,
@@ -33,8 +37,10 @@ pub(crate) enum Part {
 const ALL: usize = usize::MAX;
 
 /// The order in which the parts get room. Each step lets a part grow to this many lines.
-const PRIORITIES: [(Part, usize); 20] = [
+const PRIORITIES: [(Part, usize); 24] = [
     (Part::Message, 2),
+    (Part::Stack, 3),
+    (Part::LockedTasks, 4),
     (Part::Cause, ALL),
     (Part::Notes, ALL),
     (Part::Summary, 1),
@@ -49,7 +55,9 @@ const PRIORITIES: [(Part, usize); 20] = [
     (Part::OtherTasks, 4),
     (Part::Message, ALL),
     (Part::Step, 1),
+    (Part::Stack, ALL),
     (Part::Places, ALL),
+    (Part::LockedTasks, ALL),
     (Part::InvolvedTasks, ALL),
     (Part::Servers, ALL),
     (Part::OtherTasks, ALL),

@@ -28,6 +28,17 @@ fn has_stalled(failure: &Failure) -> bool {
     matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock)
 }
 
+/// Returns whether the diagnosis has found a stuck server, one of whose tasks is blocked in the
+/// solution by a lock, a semaphore or a full channel.
+pub(crate) fn is_stuck_on_lock(record: &RunRecord, diagnosis: Option<&Diagnosis>) -> bool {
+    let stuck = diagnosis.map_or(&[][..], |found| &found.blocked);
+    record.tasks.iter().any(|tasks| {
+        tasks.state == TaskState::Blocked
+            && tasks.solution_line.is_some()
+            && tasks.owners.iter().any(|owner| stuck.contains(owner))
+    })
+}
+
 /// Adds the tasks that are involved in a failure to its explanation, and other waiting tasks if
 /// `needs_others` is true.
 pub(crate) fn add_tasks(
@@ -48,8 +59,11 @@ pub(crate) fn add_tasks(
         others.retain(|tasks| is_stuck || tasks.state == TaskState::Idle);
         others.truncate(UNINVOLVED_LINES_MAX);
     }
+    let has_lock = is_stuck_on_lock(record, diagnosis);
     for (part, lines) in [(Part::InvolvedTasks, involved), (Part::OtherTasks, others)] {
         for tasks in lines {
+            let is_first = has_lock && tasks.state == TaskState::Blocked;
+            let part = if is_first { Part::LockedTasks } else { part };
             explanation.add(part, &format_with_code(tasks));
         }
     }

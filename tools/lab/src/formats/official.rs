@@ -3,7 +3,7 @@
 
 use std::io::{self, Write};
 
-use protocol::{Failure, RunMessage, TestCase, course::edition_of};
+use protocol::{Failure, RunMessage, TestCase, course::edition_of, prints::PANIC_PREFIX};
 use runner::{
     child::SectionEvent,
     words::{
@@ -143,7 +143,8 @@ impl<W: Write> GoTestReporter<W> {
             let (before, after) =
                 if self.slots[index].is_verbose { ("", &*heading) } else { (&*heading, "") };
             text += before;
-            if needed < OUTPUT_LINES_MAX {
+            // A whole report is the only one, so it stays however much the run has printed.
+            if needed < OUTPUT_LINES_MAX || !self.is_brief {
                 text += &message;
             }
             text += after;
@@ -241,7 +242,7 @@ impl<W: Write> Reporter for GoTestReporter<W> {
 /// removes other servers' panics at the same source line.
 fn without_duplicate_panic_messages(printed: &str, failure: Option<&Failure>) -> String {
     let Some(Failure { file, line, message, .. }) = failure else { return printed.to_owned() };
-    let start = format!("panic at {file}:{line}: ");
+    let start = format!("{PANIC_PREFIX}{file}:{line}: ");
     let printed = printed.replace(&format!("{start}{message}\n"), "");
     printed.split_inclusive('\n').filter(|line| !line.starts_with(&start)).collect()
 }
@@ -252,6 +253,6 @@ fn section_progress_line(message: &RunMessage) -> String {
     match message {
         RunMessage::Begin(title) => title_line(title),
         RunMessage::Passed(section) => passed_line(section),
-        RunMessage::Alive | RunMessage::Done(_) => String::new(),
+        _ => String::new(),
     }
 }

@@ -192,13 +192,10 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
 
 /// Repeats the failed run to collect the evidence for its report.
 async fn trace_failure(unmet: &mut Unmet) -> io::Result<()> {
-    // A hang would take as long again, and its first run has already shown where it is.
     let Unmet { job, run, .. } = unmet;
-    if !run.record.failure.as_ref().is_some_and(replay::is_hang) {
-        let session = JobContext::new(Plan::of_runs(&[], None))?;
-        replay::rerun_failure_with_tracing(&session, job, run).await;
-        replay::locate_tasks_before_failure(&session, job, run).await;
-    }
+    let session = JobContext::new(Plan::of_runs(&[], None))?;
+    replay::rerun_failure_with_tracing(&session, job, run).await;
+    replay::locate_tasks_before_failure(&session, job, run).await;
     unmet.fail_if_code_is_not_at_fault()
 }
 

@@ -3,7 +3,12 @@
 use milestones::{Purpose, Rule, milestones_of};
 use progress::{Mark, Outcome, checklist, lab_heading};
 use protocol::{FailureKind, TestCase, course::Step, shell::variables_for_make_command};
-use runner::{failure::is_todo_panic, output::wrap, workspace::WorkspaceKind};
+use runner::{
+    failure::is_todo_panic,
+    output::{indented, wrap},
+    words::repetition_label,
+    workspace::WorkspaceKind,
+};
 
 use super::{
     check::{Checker, Unmet},
@@ -12,7 +17,7 @@ use super::{
 };
 use crate::{
     explaining::failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
-    running::report::JobOutcome,
+    running::{plan::runs_programs, report::JobOutcome},
 };
 
 /// The width of wrapped sentences.
@@ -23,6 +28,8 @@ const EXPLANATION_LINES_MAX: usize = 12;
 const TIMELINE_LINES: usize = 10;
 /// The number of lines of a test's message in a brief description.
 const MESSAGE_LINES_MAX: usize = 6;
+/// The number of lines that are shown of what a failed run has printed.
+const PRINTED_LINES_MAX: usize = 5;
 
 /// Describes the first milestone in `steps` that is not reached.
 pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
@@ -145,7 +152,22 @@ fn new_task(unmet: &Unmet) -> String {
             check_command(unmet.place)
         ),
     };
-    format!("{start}\n\nread:   {}\n", section(unmet.place))
+    let prints = last_prints(unmet);
+    let replay =
+        if prints.is_empty() { String::new() } else { replay_line(&unmet.job, &unmet.run) + "\n" };
+    format!("{start}\n{prints}\n{replay}read:   {}\n", section(unmet.place))
+}
+
+/// Shows the end of what the failed run has printed, if anything. The prints of real processes are
+/// in their timeline instead.
+fn last_prints(Unmet { job, run, .. }: &Unmet) -> String {
+    let lines = run.output.last_prints(PRINTED_LINES_MAX);
+    if lines.is_empty() || runs_programs(&job.case) {
+        return String::new();
+    }
+    let label = repetition_label(run.record.clock);
+    format!("The run last printed this (the command after `{label}:` shows more):\n")
+        + &indented(&lines.join("\n"), 4)
 }
 
 /// Describes a failed check with the report of its run, and says what to do about it.
@@ -163,7 +185,7 @@ pub(super) fn failed_check(checker: &Checker, unmet: &Unmet) -> String {
     let names: Vec<String> = earlier.cloned().chain([name.replace(' ', "-")]).collect();
     let room =
         EXPLANATION_LINES_MAX + report.timeline_command.as_ref().map_or(0, |_| TIMELINE_LINES);
-    let mut text = heading(unmet) + &report.explanation(room);
+    let mut text = heading(unmet) + &report.explanation(room) + &last_prints(unmet);
     text += &format!("\nTo go on without {skipped}, which leaves the milestone open:\n");
     text += &format!("    {} ARGS=--skip={}\n\n", make_next(checker, place.step), names.join(","));
     text.extend(report.file.map(|file| format!("report: {}\n", file.display())));
@@ -192,6 +214,7 @@ fn heading(unmet: &Unmet) -> String {
             Some(FailureKind::Hang | FailureKind::Deadlock) => {
                 format!("The code hangs in the test `{test}`:\n")
             }
+            Some(FailureKind::Died) => format!("The process dies in the test `{test}`:\n"),
             _ => format!("The test `{test}` fails:\n"),
         };
     };

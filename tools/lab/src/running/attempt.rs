@@ -34,14 +34,10 @@ pub(crate) async fn execute_job(
     }
     let mode = session.plan.trace.clone().map_or(TraceMode::Off, TraceMode::File);
     let mut outcome = JobOutcome::from(session.run(job, mode, live).await);
-    let hangs = session.hangs.record_if_hung(job, &outcome.record);
+    session.hangs.record_if_hung(job, &outcome.record);
     match &session.plan.trace {
         Some(file) => outcome.trace = Some(file.clone()),
         None if session.plan.explains_one_failure => {}
-        None if hangs > 1 => {
-            let note = "events: not kept, because this test has hung before; to record the trace, run the replay command below";
-            outcome.notes.push(note.to_owned());
-        }
         None => replay::rerun_failure_with_tracing(session, job, &mut outcome).await,
     }
     if session.plan.is_text_report_of_single_runs() && !session.plan.explains_one_failure {

@@ -78,6 +78,13 @@ fn describe_difference(first: &RunRecord, second: &RunRecord) -> Option<String> 
         return (hung(first) != hung(second))
             .then(|| "one run was stopped for taking too long, but the other was not".to_owned());
     }
+    // A run is stopped for its use of memory at a point that depends on the machine too.
+    if let (Some(one), Some(other)) = (&first.failure, &second.failure)
+        && one.kind == FailureKind::Died
+        && one.message == other.message
+    {
+        return None;
+    }
     if first.failure != second.failure {
         return Some(format!(
             "one {}, the other {}",

@@ -18,16 +18,11 @@ const HANGS_MAX: u32 = 2;
 pub(crate) struct HangCounts(Mutex<BTreeMap<(&'static str, &'static str), u32>>);
 
 impl HangCounts {
-    /// Records a finished run. If it hung, returns how often its test has hung. Otherwise
-    /// returns 0.
-    pub(crate) fn record_if_hung(&self, job: &Job, record: &RunRecord) -> u32 {
-        if !is_hang(record) {
-            return 0;
+    /// Counts a finished run if it has hung.
+    pub(crate) fn record_if_hung(&self, job: &Job, record: &RunRecord) {
+        if is_hang(record) {
+            *self.lock().entry((job.case.part, job.case.name)).or_default() += 1;
         }
-        let mut hangs = self.lock();
-        let count = hangs.entry((job.case.part, job.case.name)).or_default();
-        *count += 1;
-        *count
     }
 
     /// Returns whether this run should be left out because its test has hung too often.

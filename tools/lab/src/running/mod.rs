@@ -19,5 +19,6 @@ pub(crate) mod report;
 pub(crate) mod saved_results;
 pub(crate) mod session;
 pub(crate) mod smallest;
+mod stalls;
 pub(crate) mod traces;
 pub(crate) mod workers;

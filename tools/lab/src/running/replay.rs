@@ -1,6 +1,8 @@
 //! Replays a failed run. This file builds the commands that a user types, and repeats the run to
 //! record its trace and to find its waiting tasks.
 
+use std::fs;
+
 use protocol::{
     Clock, Failure, FailureKind, TestCase, TestKind, TraceMode, course,
     shell::{self, variables_for_make_command},
@@ -114,9 +116,8 @@ pub(crate) async fn rerun_failure_with_tracing(
     {
         return;
     }
-    // Do not repeat a run that was too slow. The repetition would be just as slow, and its trace
-    // would not help, because no single event causes slowness.
-    if failure.kind == FailureKind::Slow {
+    // The repetition would take as long again, and the first run has already shown the line.
+    if is_cut_short(failure) {
         return;
     }
     let file = match session.traces.create_trace_file(job, "") {
@@ -130,7 +131,7 @@ pub(crate) async fn rerun_failure_with_tracing(
     let mode =
         if failure.kind == FailureKind::Panic { TraceMode::File } else { TraceMode::Diagnosis };
     let FinishedRun { record, output, .. } = session.run(job, mode(file.clone()), None).await;
-    let again = record.failure;
+    let again = record.failure.clone();
     // If the traced run could not write its whole trace, it printed a note. Copy that note, because
     // only the first run's output is shown.
     let lost = output
@@ -146,9 +147,17 @@ pub(crate) async fn rerun_failure_with_tracing(
             again.seconds
         ));
     } else if let Some(difference) = describe_difference(failure, again.as_ref()) {
-        // A difference is a fault of the framework, unless one of the runs was stopped for taking
-        // too long, which depends on the machine's speed.
-        outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
+        // A panic is a bug whether or not it repeats. It may not if another thread is involved.
+        if failure.kind == FailureKind::Panic {
+            fs::remove_file(file).ok();
+            return;
+        }
+        if again.as_ref().is_some_and(|again| again.kind == FailureKind::Panic) {
+            (outcome.record, outcome.trace) = (record, Some(file));
+            return;
+        }
+        // A difference is a fault of the framework, unless the traced run has reached a limit.
+        outcome.fault = !again.as_ref().is_some_and(is_cut_short);
         outcome.notes.push(format!(
             "NOT DETERMINISTIC: when the run was repeated with the same seed, {difference}"
         ));
@@ -196,6 +205,12 @@ pub(crate) fn is_hang(failure: &Failure) -> bool {
     failure.kind.is_detected_by_watchdog()
 }
 
+/// Returns whether the run was stopped for taking too long, or its process has died. The point at
+/// which that happens may depend on the machine, and no event in a trace explains it.
+pub(crate) fn is_cut_short(failure: &Failure) -> bool {
+    is_hang(failure) || failure.kind == FailureKind::Died
+}
+
 /// Returns whether the traced run was stopped before it could reach the first run's failure.
 /// Recording a trace costs CPU time, so this is no evidence of nondeterminism.
 fn ran_out_of_cpu_time_before(traced: &Failure, first: &Failure) -> bool {
@@ -207,9 +222,9 @@ fn ran_out_of_cpu_time_before(traced: &Failure, first: &Failure) -> bool {
 fn describe_difference(first: &Failure, second: Option<&Failure>) -> Option<String> {
     let Some(second) = second else { return Some("it passed".to_owned()) };
     let place = |failure: &Failure| (failure.file.clone(), failure.line, failure.seconds.to_bits());
-    // Two hangs always count as equal, because a real-time limit stops each at a different point.
     let same = first.kind == second.kind
-        && (is_hang(first) || (first.message == second.message && place(first) == place(second)));
+        && first.message == second.message
+        && place(first) == place(second);
     (!same).then(|| {
         let place = format!("{}:{}", second.file, second.line);
         format!(
@@ -262,14 +277,5 @@ mod tests {
         assert!(is_blamed(FailureKind::Slow, first.seconds - 1.0));
         assert!(!is_blamed(FailureKind::Slow, first.seconds + 1.0), "it ran past the failure");
         assert!(!is_blamed(FailureKind::Check, first.seconds - 1.0), "it failed another check");
-    }
-
-    #[test]
-    fn two_hangs_match_even_if_stopped_at_different_times() {
-        let first = failure(FailureKind::Hang, "after 2.0 s");
-        assert_eq!(
-            describe_difference(&first, Some(&failure(FailureKind::Hang, "after 2.1 s"))),
-            None
-        );
     }
 }

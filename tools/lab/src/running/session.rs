@@ -16,6 +16,7 @@ use runner::{
 use crate::running::{
     hangs::HangCounts,
     plan::{Job, Plan},
+    stalls::StalledRuns,
     traces::TraceFileAllocator,
 };
 
@@ -54,6 +55,8 @@ pub(crate) struct JobContext {
     pub(crate) hangs: HangCounts,
     /// Whether one of the requested runs has failed.
     pub(crate) has_failure: AtomicBool,
+    /// `None` if the results of all runs are needed.
+    stalls: Option<StalledRuns>,
 }
 
 impl JobContext {
@@ -65,7 +68,13 @@ impl JobContext {
             scratch,
             hangs: HangCounts::default(),
             has_failure: AtomicBool::new(false),
+            stalls: None,
         })
+    }
+
+    /// Like `new`, for a plan whose runs count only up to the first that fails.
+    pub(crate) fn until_first_failure(plan: Plan) -> io::Result<Self> {
+        Ok(Self { stalls: Some(StalledRuns::default()), ..Self::new(plan)? })
     }
 
     /// Executes one run.
@@ -75,22 +84,29 @@ impl JobContext {
         trace: TraceMode,
         live: Option<&SectionEventCallback>,
     ) -> FinishedRun {
-        Self::run_spec(job, &self.plan.spec(job, trace), live).await
+        self.run_spec(job, &self.plan.spec(job, trace), live).await
     }
 
     /// Executes a run without a trace, and ends it with a time-limit failure after `seconds`.
     pub(crate) async fn run_until(&self, job: &Job, seconds: f64) -> FinishedRun {
         let spec = RunSpec { seconds_max: Some(seconds), ..self.plan.spec(job, TraceMode::Off) };
-        Self::run_spec(job, &spec, None).await
+        self.run_spec(job, &spec, None).await
     }
 
     async fn run_spec(
+        &self,
         job: &Job,
         spec: &RunSpec,
         live: Option<&SectionEventCallback>,
     ) -> FinishedRun {
         let suite =
             suites::suite_containing(&job.case).expect("every test in the plan belongs to a suite");
-        child::run(suite.command().into(), spec, live).await
+        let Some(stalls) = &self.stalls else {
+            return child::run(suite.command().into(), spec, live).await;
+        };
+        let on_stall = || stalls.add(job.index);
+        let start =
+            || child::run_with_stall_callback(suite.command().into(), spec, live, &on_stall);
+        stalls.give_way(job.index, start).await
     }
 }

@@ -131,7 +131,7 @@ pub(crate) async fn run_until_first_failure(
     plan: Plan,
     mut on_finished: impl FnMut(Job, JobOutcome),
 ) -> io::Result<()> {
-    let session = Arc::new(JobContext::new(plan)?);
+    let session = Arc::new(JobContext::until_first_failure(plan)?);
     let (events, mut receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
     let mut workers = start_workers(&session, &events, false);
     drop(events);

@@ -23,9 +23,8 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
     ];
     let text = run_lab_expecting_code(1, &both);
     assert_eq!(text.matches("--- FAIL: TestFixtureSpin").count(), 2, "{text}");
-    // The second hang is not repeated to record a trace, because that would take just as long
-    // again.
-    assert_eq!(text.matches("events: not kept").count(), 1, "{text}");
+    // No hang is repeated to record a trace, because that would take just as long again.
+    assert!(!text.contains("TestFixtureSpin-1.jsonl"), "{text}");
     assert_contains_all(
         &text,
         &[

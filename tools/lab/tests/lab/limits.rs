@@ -53,7 +53,7 @@ fn a_busy_loop_is_distinguished_from_a_blocking_call() {
         ),
         (
             "TestFixtureDeadlock",
-            "virtual time has stopped at 0.000 s: a blocking call that never returns",
+            "virtual time has stopped at 0.000 s: the code waits for a lock of `std::sync`",
         ),
         ("TestFixtureSpawn", "a loop spawns tasks without ever waiting"),
     ] {

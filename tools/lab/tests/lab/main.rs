@@ -19,6 +19,7 @@ mod next;
 mod page_use;
 mod parity;
 mod places;
+mod slips;
 mod suites;
 mod trace_page;
 mod walk;

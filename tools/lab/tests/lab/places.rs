@@ -9,7 +9,7 @@ use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_exp
 
 /// Returns `file:line` for the first line that contains `code` after the line that contains
 /// `after`.
-fn find_source_location(file: &str, after: &str, code: &str) -> String {
+pub(crate) fn find_source_location(file: &str, after: &str, code: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
     let source = fs::read_to_string(&path).expect("it is a file of the workspace");
     let lines = source.lines().enumerate().skip_while(|(_, line)| !line.contains(after));
@@ -19,7 +19,7 @@ fn find_source_location(file: &str, after: &str, code: &str) -> String {
 }
 
 /// The source file of the simulator's fixtures (tests that fail on purpose).
-const SIMULATOR_FIXTURES_FILE: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
+pub(crate) const SIMULATOR_FIXTURES_FILE: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
 /// The source file of the Raft suite's fixtures (tests that fail on purpose).
 const RAFT_FIXTURES_FILE: &str = "tests/suites/raft-tests/src/fixtures.rs";
 /// The source file with the reference Raft's background tasks.
@@ -55,9 +55,10 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
         &text,
         &[
             &format!("    the test's thread was at {place}"),
-            "    the thread sleeps in std::thread::sleep: ",
+            "0.000 s: `std::thread::sleep` blocks all tasks; use `tokio::time::sleep",
         ],
     );
+    assert!(!text.contains("a lock") && !text.contains("mutex"), "{text}");
     assert!(
         !run_lab_expecting_code(1, &["test", "TestFixtureDeadlock", "--timeout", "1"])
             .contains("std::thread::sleep")

@@ -71,9 +71,7 @@ fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
     assert!(!passed, "{again}");
     assert_contains_all(&again, first);
     // 3. The saved trace shows the first wrong event.
-    if let Some(events) =
-        value_of_report_line(&report, "events").filter(|events| !events.starts_with("not kept"))
-    {
+    if let Some(events) = value_of_report_line(&report, "events") {
         // Ignore the exit status, which is 1 when `--first-bad` finds a wrong event.
         let (_, printed) = run_shell_command(&format!("make logs FILE={events} ARGS=--first-bad"));
         assert_contains_all(&printed, &[">>> "]);

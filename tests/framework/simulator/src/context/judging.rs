@@ -8,7 +8,7 @@ use std::{fmt::Display, panic::Location};
 use protocol::{FailureKind, JudgedRule, Judgement};
 
 use super::Sim;
-use crate::checks::Proof;
+use crate::{checks::Proof, panics};
 
 /// A period in which the failures in `proofs` show that `rule` is broken.
 struct Scope {
@@ -89,6 +89,7 @@ impl Sim {
     /// Fails the run because something has not happened in time, although nothing wrong has
     /// happened. In an extra test without a rule, such a failure holds no learner back.
     pub fn miss_deadline_at(&self, message: impl Display, at: &Location<'_>) -> ! {
+        panics::let_other_threads_catch_up(self);
         if self.failure().is_none() && !self.checks().has_violation() {
             self.shared.notes.lock().judging.has_only_missed_deadline = true;
         }

@@ -68,6 +68,8 @@ impl Sim {
         why: &str,
         (file, line): (&str, u32),
     ) {
+        // A panic on another thread may have overtaken the failure that the test has declared.
+        let declared = declared.filter(|_| kind != FailureKind::Panic);
         let symptom = declared.map_or(Symptom::from_failure_kind(kind), |it| it.symptom).name();
         let cause = declared.and_then(|it| it.cause);
         let after_warning = self.checks().warning().is_some();

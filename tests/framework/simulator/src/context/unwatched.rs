@@ -40,6 +40,7 @@ impl Sim {
             seconds_max: None,
             play: FaultSelection::Chance,
             strict: true,
+            is_graded: false,
         };
         Sim::new(spec, "", RunOutput::terminal(), Checks::new(true), scheduler)
     }

@@ -36,7 +36,7 @@ pub(crate) fn is_asleep(thread: &Path) -> Option<bool> {
 
 /// Returns whether `/proc` shows all other threads of this process as asleep, or `None` if it does
 /// not show their states.
-fn kernel_reports_others_asleep() -> Option<bool> {
+pub(crate) fn kernel_reports_others_asleep() -> Option<bool> {
     let threads = fs::read_dir("/proc/self/task").ok()?;
     let awake = threads.flatten().filter(|thread| is_asleep(&thread.path()) == Some(false)).count();
     // The calling thread is awake, so a count of zero means that the threads' states are

@@ -55,6 +55,12 @@ pub fn set_virtual_time(now: Duration) {
     NOW.store(now.as_nanos() as u64, Relaxed);
 }
 
+/// Returns the virtual time since the start of the run, or `None` on the real clock. Unlike tokio's
+/// clock, it takes no lock.
+pub(crate) fn virtual_time() -> Option<Duration> {
+    HAS_STARTED.load(Relaxed).then(|| Duration::from_nanos(NOW.load(Relaxed)))
+}
+
 /// Records whether all tasks of this thread's runtime are waiting.
 pub(crate) fn set_idle(is_idle: bool) {
     IS_IDLE.set(is_idle);

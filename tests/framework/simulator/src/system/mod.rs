@@ -11,6 +11,7 @@
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
 //! | `pipes` | detects that the parent process is not reading the run's output | its unit test; `make check-grade`, `faults::a_pause_of_the_grader_costs_no_points` |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab -- limits hangs` |
+//! | `dying`, `memory` | hold a thread that is about to end the process, and measure memory | `cargo test -p lab -- slips` |
 //! | `fork`, `board` | fork a run, and share counters between the forks | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::child_processes_cannot_inspect_their_run` |
 
@@ -19,9 +20,11 @@ pub(crate) mod asleep;
 pub(crate) mod board;
 pub mod clock;
 pub(crate) mod cpu;
+pub(crate) mod dying;
 pub mod entropy;
 pub(crate) mod fork;
 pub(crate) mod futex;
+pub(crate) mod memory;
 pub(crate) mod pipes;
 pub(crate) mod sealed;
 pub(crate) mod stuck;

@@ -1,4 +1,5 @@
-//! Captures the backtrace of the test's thread while that thread is looping or blocked.
+//! Captures the backtrace of the test's thread while that thread is looping or blocked. If it is
+//! blocked while another thread is running, it probably waits for that one, which is taken instead.
 //!
 //! A signal interrupts the thread, and the handler captures its backtrace. Capturing allocates
 //! memory, so it must not happen while the thread is inside the allocator and may hold its locks.
@@ -7,6 +8,9 @@
 //! the guard continues without a backtrace.
 
 use std::backtrace::Backtrace;
+
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+pub(super) use signal::{set_signal_handler, signal_thread};
 
 /// Whether this system supports capturing the backtrace of another thread.
 pub(crate) const IS_SUPPORTED: bool =
@@ -31,9 +35,8 @@ mod signal {
     use std::{
         backtrace::Backtrace,
         ffi::{c_int, c_void},
-        mem,
+        iter, mem,
         path::PathBuf,
-        ptr,
         sync::{
             Mutex, OnceLock,
             atomic::{AtomicBool, AtomicUsize, Ordering},
@@ -41,6 +44,8 @@ mod signal {
         thread::sleep,
         time::{Duration, Instant},
     };
+
+    use crate::system::memory;
 
     /// The signal that interrupts the test's thread. It is one that processes ignore by default.
     const BACKTRACE_SIGNAL: c_int = libc::SIGURG;
@@ -53,8 +58,8 @@ mod signal {
     /// The interval for polling whether the signal has arrived.
     const POLL_INTERVAL: Duration = Duration::from_micros(50);
 
-    /// The test thread's IDs in the C library and in the kernel.
-    static THREAD: OnceLock<(libc::pthread_t, c_int)> = OnceLock::new();
+    /// The kernel's ID of the test's thread.
+    static THREAD: OnceLock<c_int> = OnceLock::new();
     static IS_ASLEEP: AtomicBool = AtomicBool::new(false);
     /// The number of signals that have arrived.
     static ARRIVED: AtomicUsize = AtomicUsize::new(0);
@@ -68,25 +73,20 @@ mod signal {
     }
 
     pub(super) fn register_test_thread() {
-        // SAFETY: these calls have no preconditions.
-        THREAD.set(unsafe { (libc::pthread_self(), libc::gettid()) }).ok();
+        // SAFETY: the call has no preconditions.
+        THREAD.set(unsafe { libc::gettid() }).ok();
     }
 
     pub(super) fn test_thread_backtrace() -> Option<Backtrace> {
-        let &(thread, number) = THREAD.get()?;
-        install_signal_handler()?;
-        let thread_in_proc = PathBuf::from(format!("/proc/self/task/{number}"));
+        let number = running_thread_or(*THREAD.get()?);
+        set_signal_handler(BACKTRACE_SIGNAL, on_signal, 0)?;
         let (mut seen, start) = (None, Instant::now());
-        for arrived in 0..ATTEMPTS_MAX {
+        for _ in 0..ATTEMPTS_MAX {
+            let arrived = ARRIVED.load(Ordering::Acquire);
             // Check again on every attempt whether the thread is asleep, because on a busy machine
             // it may be briefly awake.
-            IS_ASLEEP.store(
-                crate::system::asleep::is_asleep(&thread_in_proc) == Some(true),
-                Ordering::Release,
-            );
-            // SAFETY: the test's thread does not exit until this thread has ended the process, or
-            // until it has reported the run itself.
-            unsafe { libc::pthread_kill(thread, BACKTRACE_SIGNAL) };
+            IS_ASLEEP.store(is_asleep(number) == Some(true), Ordering::Release);
+            signal_thread(number, BACKTRACE_SIGNAL);
             while ARRIVED.load(Ordering::Acquire) <= arrived {
                 if start.elapsed() > TIMEOUT {
                     return seen;
@@ -105,17 +105,38 @@ mod signal {
         seen
     }
 
-    /// Installs the signal handler. Returns `None` if that fails.
-    fn install_signal_handler() -> Option<()> {
-        // SAFETY: the structure is plain data, and the handler follows the rules in the module's
+    fn is_asleep(thread: c_int) -> Option<bool> {
+        crate::system::asleep::is_asleep(&PathBuf::from(format!("/proc/self/task/{thread}")))
+    }
+
+    /// Returns `preferred`, unless it sleeps while a thread other than the caller's is running.
+    fn running_thread_or(preferred: c_int) -> c_int {
+        // SAFETY: the call has no preconditions.
+        let this = unsafe { libc::gettid() };
+        let mut threads = iter::once(preferred).chain(memory::threads_by_memory_touched());
+        threads.find(|id| *id != this && is_asleep(*id) == Some(false)).unwrap_or(preferred)
+    }
+
+    /// Sends a signal to a thread of this process, if that thread still exists.
+    pub(in crate::system) fn signal_thread(thread: c_int, signal: c_int) {
+        // SAFETY: the calls take only integers.
+        unsafe { libc::syscall(libc::SYS_tgkill, libc::getpid(), thread, signal) };
+    }
+
+    /// Installs a signal handler with these additional flags. Returns the earlier action, or `None`
+    /// if that fails.
+    pub(in crate::system) fn set_signal_handler(
+        signal: c_int,
+        handler: extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void),
+        flags: c_int,
+    ) -> Option<libc::sigaction> {
+        // SAFETY: the structures are plain data, and each handler follows the rules in its module's
         // documentation.
         unsafe {
-            let mut action: libc::sigaction = mem::zeroed();
-            let handler: extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void) = on_signal;
+            let [mut action, mut earlier]: [libc::sigaction; 2] = mem::zeroed();
             action.sa_sigaction = handler as usize;
-            action.sa_flags = libc::SA_SIGINFO | libc::SA_RESTART;
-            (libc::sigaction(BACKTRACE_SIGNAL, &raw const action, ptr::null_mut()) == 0)
-                .then_some(())
+            action.sa_flags = libc::SA_SIGINFO | libc::SA_RESTART | flags;
+            (libc::sigaction(signal, &raw const action, &raw mut earlier) == 0).then_some(earlier)
         }
     }
 

@@ -32,6 +32,10 @@ pub(super) const CASES: &[Case] = cases! {
     "sim" Fixture "TestFixtureHoard" high_memory_usage "Test (sim): high memory usage";
     "sim" Fixture "TestFixtureExit0" exit_0 "Test (sim): exit(0)";
     "sim" Fixture "TestFixtureAbort" abort "Test (sim): abort";
+    "sim" Fixture "TestFixtureOverflow" stack_overflow "Test (sim): a stack overflow";
+    "sim" Fixture "TestFixtureMemory" endless_allocation "Test (sim): too much memory";
+    "sim" Fixture "TestFixtureThreadPanic" panic_on_thread "Test (sim): a panic on another thread";
+    "sim" Fixture "TestFixtureDoublePanic" panic_in_destructor "Test (sim): a panic during a panic";
     "sim" Fixture "TestFixtureForge" forged_pass_output "Test (sim): a forged result";
     "sim" Fixture "TestFixtureRace" nondeterministic_trace "Test (sim): randomness that does not come from the seed";
 };
@@ -223,6 +227,55 @@ async fn exit_0(sim: Sim) {
 async fn abort(sim: Sim) {
     sim.begin_section(sim.title());
     std::process::abort();
+}
+
+/// Recurses without end. Each call allocates, so the stack overflows inside the allocator.
+async fn stack_overflow(sim: Sim) {
+    fn retry(request: &[u8]) -> usize {
+        let copy = std::hint::black_box(request.to_vec());
+        if copy.is_empty() { 0 } else { retry(&copy) + copy.len() }
+    }
+    sim.begin_section(sim.title());
+    std::hint::black_box(retry(&[1; 2000]));
+}
+
+/// Allocates without end on another thread, while the test's own thread waits.
+async fn endless_allocation(sim: Sim) {
+    sim.begin_section(sim.title());
+    let hoarder = std::thread::spawn(|| {
+        let mut hoard = Vec::new();
+        // The bound protects the machine if the run is not stopped.
+        while hoard.len() < 3000 {
+            hoard.push(std::hint::black_box(vec![1u8; 1 << 20]));
+        }
+    });
+    while !hoarder.is_finished() {
+        // Let virtual time pass, so that a slow machine does not make this a hang.
+        std::thread::sleep(Duration::from_millis(20));
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+}
+
+/// Spawns a task from a thread without a runtime. The check fails long before that thread has begun.
+async fn panic_on_thread(sim: Sim) {
+    sim.begin_section(sim.title());
+    std::thread::spawn(|| tokio::spawn(async {}));
+    sim.check_rule(false, "the task has not run");
+}
+
+/// Panics while holding a lock. A destructor then finds it poisoned, which aborts the process.
+async fn panic_in_destructor(sim: Sim) {
+    struct Cleanup<'a>(&'a Mutex<()>);
+    impl Drop for Cleanup<'_> {
+        fn drop(&mut self) {
+            drop(self.0.lock().expect("the second panic"));
+        }
+    }
+    sim.begin_section(sim.title());
+    let lock = Mutex::new(());
+    let _cleanup = Cleanup(&lock);
+    let _guard = lock.lock();
+    panic!("the first panic");
 }
 
 /// Prints what a passing test prints, and never ends.

@@ -116,6 +116,40 @@ fn a_screen_names_only_the_rule_that_the_run_has_broken() {
 }
 
 #[test]
+fn a_screen_shows_the_last_prints_of_the_failed_run() {
+    let workspace = Workspace::new(true);
+    let prints = "for n in 1 2 3 4 5 6 7 7 7; do echo \"step $n\"; done; echo 'index = 3' >&2\n";
+    for (result, code) in [("todo", 0), ("panic", 1)] {
+        workspace.edit(RAFT, &(source("*", result) + prints));
+        let screen = workspace.expect(code, "next 2A");
+        let shown = ":\n    step 4\n    step 5\n    step 6\n    step 7 (3 times)\n    index = 3\n";
+        assert_contains_all(&screen, &[shown, ": make test-2A TEST="]);
+    }
+    workspace.edit(RAFT, &(source("*", "panic") + "seq 500\n"));
+    let replay = workspace.expect(1, "test TestFirst2A");
+    assert_contains_all(&replay, &["\n1\n2\n", "\n500\n--- FAIL", "index out of bounds"]);
+    workspace.edit(RAFT, &source("*", "panic"));
+    assert!(!workspace.expect(1, "next 2A").contains("printed"));
+}
+
+/// The first run fails at once, and its traced repetition does something else.
+#[test]
+fn a_panic_is_shown_whether_or_not_it_repeats() {
+    let workspace = Workspace::new(false);
+    for (first, traced) in [("panic", "pass"), ("panic", "fail"), ("fail", "panic")] {
+        let choice =
+            format!("case $spec in *.jsonl*) result={traced};; *) result={first};; esac\n");
+        workspace.edit(RAFT, &choice);
+        let screen = workspace.expect(1, "next 2A --seed 1 --milestone ask-for-votes");
+        assert_contains_all(
+            &screen,
+            &["The code panics", "raft/src/lib.rs:7: index out of bounds"],
+        );
+        assert!(!screen.contains("DETERMINISTIC") && !screen.contains("trace"), "{screen}");
+    }
+}
+
+#[test]
 fn a_part_is_not_finished_while_a_quick_extra_test_proves_a_bug() {
     let (workspace, rule) = (Workspace::new(true), rule_of_milestone(0).1);
     workspace.edit(RAFT, &source("TestOther2A:*", "break_first_rule"));
