@@ -9,6 +9,8 @@ mod last_screen;
 mod mapreduce;
 mod ordinary;
 mod rules;
+#[cfg(target_os = "linux")]
+mod slips;
 mod spring_2026;
 mod stacks;
 
