@@ -5,7 +5,8 @@
 //! follower, so the follower gets empty heartbeats instead until it answers.
 //!
 //! The lab provides this file, and its tests do not require flow control. To use it, queue requests
-//! with `queue_to_follower`, and call `record_answer` for every reply of the current term.
+//! with `queue_to_follower`, call `record_answer` for every reply of the current term, and call
+//! `record_failure` for every request that fails.
 
 use crate::{
     ServerId,
@@ -22,7 +23,7 @@ pub(crate) enum Flow {
     Open,
     /// The follower may be sent only small requests, until it answers request `since` or a later
     /// one.
-    Probing { since: u64 },
+    AwaitingAnswer { since: u64 },
     /// Request `seq` is being sent in pieces. Heartbeats overtake it, so their replies do not show
     /// that it was lost. The follower may be sent only small requests, and only when a heartbeat is
     /// due, until `seq` itself is answered or fails. This happens only on real servers.
@@ -46,9 +47,9 @@ impl Core {
         let is_small = !is_transfer && request.payload_bytes() <= REPEATED_BYTES_MAX;
         match flow {
             Flow::Open if is_transfer => *flow = Flow::Transferring { seq },
-            Flow::Open => *flow = Flow::Probing { since: seq },
-            Flow::Probing { .. } | Flow::Transferring { .. } if is_small => {}
-            Flow::Probing { .. } | Flow::Transferring { .. } => request = request.into_heartbeat(),
+            Flow::Open => *flow = Flow::AwaitingAnswer { since: seq },
+            _ if is_small => {}
+            _ => request = request.into_heartbeat(),
         }
         self.queue_request(peer, request);
     }
@@ -58,7 +59,7 @@ impl Core {
         let Role::Leader(leader) = &mut self.role else { return };
         let flow = &mut leader.progress[peer].flow;
         match *flow {
-            Flow::Probing { since } if answered >= since => *flow = Flow::Open,
+            Flow::AwaitingAnswer { since } if answered >= since => *flow = Flow::Open,
             Flow::Transferring { seq } if answered == seq => *flow = Flow::Open,
             _ => {}
         }
@@ -69,7 +70,7 @@ impl Core {
         if let Role::Leader(leader) = &mut self.role
             && leader.progress[peer].flow == (Flow::Transferring { seq: failed })
         {
-            leader.progress[peer].flow = Flow::Probing { since: self.next_seq };
+            leader.progress[peer].flow = Flow::AwaitingAnswer { since: self.next_seq };
         }
     }
 

@@ -115,7 +115,7 @@ impl LeaderState {
             next_index: last_log_index + 1,
             match_index: 0,
             in_flight: None,
-            flow: Flow::Probing { since: 0 },
+            flow: Flow::AwaitingAnswer { since: 0 },
             heartbeat_due: now,
             commit_sent: 0,
         };
