@@ -138,17 +138,26 @@ impl Connection {
             .is_some_and(|silence| last_activity_after(silence.start).elapsed() > SILENCE_TIMEOUT)
     }
 
+    /// Records that a call has been waiting since `start`, unless a silence has already begun.
+    fn record_waiting_since(&self, start: Instant) {
+        self.lock_silent_since()
+            .get_or_insert_with(|| Silence { start, messages: self.progress.messages() });
+    }
+
     pub(super) async fn call(&self, service: &str, request: Bytes) -> Result<Bytes, RpcError> {
-        self.lock_silent_since().get_or_insert_with(|| Silence {
-            start: Instant::now(),
-            messages: self.progress.messages(),
-        });
+        let start = Instant::now();
+        self.record_waiting_since(start);
         let mut answer = pin!(self.send(service, request));
         let answer = poll_fn(|context| {
             timeout::report_progress(self.progress.time());
             answer.as_mut().poll(context)
         });
-        idle_timeout(CALL_MAX, answer).await.unwrap_or(Err(RpcError::DeadlineExceeded))
+        idle_timeout(CALL_MAX, answer).await.unwrap_or_else(|| {
+            // An earlier message, such as the acknowledgement of a piece, may have ended the
+            // silence while this call went on waiting.
+            self.record_waiting_since(start);
+            Err(RpcError::DeadlineExceeded)
+        })
     }
 
     /// Sends a request, in pieces if it is a large one, and waits for the answer.
@@ -197,8 +206,9 @@ impl Connection {
 mod tests {
     use std::future::ready;
 
+    use futures::future::join;
     use tokio::{
-        io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf, duplex, split},
+        io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf, copy, duplex, split},
         time::timeout,
     };
 
@@ -244,6 +254,25 @@ mod tests {
         let connection = Connection::with_stream(Box::new(ours));
         let answer = connection.call("Echo", "x".into()).await;
         assert!(matches!(answer, Err(RpcError::DeadlineExceeded)), "{answer:?}");
+        assert!(connection.is_dead(), "the connection has been silent for 10 s");
+    }
+
+    /// The first pieces of a request are acknowledged, and then the link stops carrying bytes.
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_that_falls_silent_during_a_transfer_is_dead() {
+        let [(ours, mut near), (mut far, theirs)] = [(); 2].map(|()| duplex(16 << 10));
+        tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &echo_server()).await });
+        let connection = Connection::with_stream(Box::new(ours));
+        let ((near_in, mut near_out), (mut far_in, mut far_out)) =
+            (split(&mut near), split(&mut far));
+        let mut first_bytes = near_in.take(UNSPLIT_BYTES_MAX as u64);
+        let link = join(copy(&mut first_bytes, &mut far_out), copy(&mut far_in, &mut near_out));
+        let answer = tokio::select! {
+            answer = connection.call("Echo", vec![0; 2 * UNSPLIT_BYTES_MAX].into()) => answer,
+            copied = link => panic!("the link was closed: {copied:?}"),
+        };
+        assert!(matches!(answer, Err(RpcError::DeadlineExceeded)), "{answer:?}");
+        assert!(connection.progress.messages() > 0, "no piece was acknowledged");
         assert!(connection.is_dead(), "the connection has been silent for 10 s");
     }
 
