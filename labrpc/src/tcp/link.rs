@@ -3,6 +3,7 @@
 use std::{
     fmt,
     io::{self, ErrorKind},
+    mem,
     sync::Arc,
     time::Duration,
 };
@@ -41,12 +42,24 @@ struct ConnectionSlot {
     /// The number of failed attempts since the last successful one.
     failures: u32,
     not_before: Option<Instant>,
+    /// The reason why the latest attempt failed, without its digits.
+    failure_reason: Option<String>,
 }
 
 impl ConnectionSlot {
     /// Discards a broken connection, unless it has already been replaced.
     fn discard_connection(&mut self, broken: &Connection) {
         self.connection.take_if(|connection| connection.is_same(broken));
+    }
+
+    /// Records a failed attempt to connect, and returns whether its reason differs from that of the
+    /// previous attempt. Digits do not count, because the error for an expired certificate contains
+    /// the current time.
+    fn record_failure(&mut self, error: &io::Error) -> bool {
+        self.not_before = Some(Instant::now() + back_off_delay(self.failures));
+        self.failures += 1;
+        let reason = Some(error.to_string().replace(char::is_numeric, ""));
+        mem::replace(&mut self.failure_reason, reason) != self.failure_reason
     }
 }
 
@@ -137,18 +150,13 @@ impl ServerConnections {
                 };
             }
             Err(error) => {
-                if lane.failures == 0 {
+                if lane.record_failure(&error) {
                     tracing::info!(
                         "cannot reach {} at {}: {error}",
                         self.server_name(),
                         self.address
                     );
                 }
-                *lane = ConnectionSlot {
-                    connection: None,
-                    not_before: Some(Instant::now() + back_off_delay(lane.failures)),
-                    failures: lane.failures + 1,
-                };
             }
         }
         lane.connection.clone()
@@ -196,8 +204,11 @@ mod tests {
             None,
         );
         let (start, failures) = (Instant::now(), 3);
-        *link.small.lock().await =
-            ConnectionSlot { connection: None, failures, not_before: Some(start + SECOND) };
+        *link.small.lock().await = ConnectionSlot {
+            failures,
+            not_before: Some(start + SECOND),
+            ..ConnectionSlot::default()
+        };
         assert_eq!(link.call("Echo", Vec::new()).await, Err(CallFailure::NoReply));
         assert_eq!(
             link.small.lock().await.failures,
@@ -231,6 +242,15 @@ mod tests {
             drop(lane);
             tokio::time::sleep(pause).await;
         }
+    }
+
+    /// A server that was down at first must not hide a later problem with its certificate.
+    #[test]
+    fn a_failure_is_reported_whenever_its_reason_changes() {
+        let mut lane = ConnectionSlot::default();
+        let reasons = ["refused", "refused", "wrong name", "expired 9 s ago", "expired 10 s ago"];
+        let reported = reasons.map(|reason| lane.record_failure(&io::Error::other(reason)));
+        assert_eq!(reported, [true, false, true, true, false]);
     }
 
     /// A successful connection resets the backoff.
