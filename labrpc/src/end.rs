@@ -184,6 +184,18 @@ impl<Req, Resp> ClientEnd<Req, Resp> {
         ClientEnd { is_strict: true, ..self }
     }
 
+    /// Gives an end that calls over TCP its own connections, so that its requests do not wait behind
+    /// those of its earlier clones. Any other end is returned unchanged.
+    #[must_use]
+    pub fn with_own_connections(self) -> Self {
+        #[cfg(feature = "tcp")]
+        if let Transport::Real(crate::tcp::Transport::Tcp(link)) = &self.end.0 {
+            let end = crate::tcp::Transport::Tcp(link.unconnected_copy()).into();
+            return ClientEnd { end, ..self };
+        }
+        self
+    }
+
     /// Returns the name of the server that this end is connected to, for events and reports.
     pub fn server_name(&self) -> Option<String> {
         self.end.server_name()

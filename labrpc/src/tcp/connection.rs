@@ -19,6 +19,7 @@ use tarpc::{
 };
 use tokio::{
     sync::{Mutex, OwnedMutexGuard},
+    task::AbortHandle,
     time::Instant,
 };
 
@@ -87,6 +88,8 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Clone)]
 pub(super) struct Connection {
     channel: Channel<Packet, Bytes>,
+    /// The task that reads and writes the socket. It ends when the connection is closed.
+    dispatch: AbortHandle,
     silent_since: Arc<std::sync::Mutex<Option<Silence>>>,
     progress: LastProgress,
     /// Held while a large request is being sent. The pieces of two requests must not interleave,
@@ -112,9 +115,9 @@ impl Connection {
             client::Config::default(),
             transport(wire, MESSAGE_TAG, MESSAGE_TAG, labgob::ENCODED_BYTES_MAX, progress.clone()),
         );
-        tokio::spawn(client.dispatch);
         Connection {
             channel: client.client,
+            dispatch: tokio::spawn(client.dispatch).abort_handle(),
             silent_since: Arc::default(),
             progress,
             large_request_lock: Arc::default(),
@@ -129,9 +132,12 @@ impl Connection {
         silence
     }
 
-    /// Returns whether a call has had no reply, and no large message has made progress, for longer
-    /// than `SILENCE_TIMEOUT`.
+    /// Returns whether the connection has been closed, or a call has had no reply, and no large
+    /// message has made progress, for longer than `SILENCE_TIMEOUT`.
     pub(super) fn is_dead(&self) -> bool {
+        if self.dispatch.is_finished() {
+            return true;
+        }
         let last_activity_after =
             |since: Instant| self.progress.time().map_or(since, |progress| progress.max(since));
         self.lock_silent_since()
@@ -274,6 +280,16 @@ mod tests {
         assert!(matches!(answer, Err(RpcError::DeadlineExceeded)), "{answer:?}");
         assert!(connection.progress.messages() > 0, "no piece was acknowledged");
         assert!(connection.is_dead(), "the connection has been silent for 10 s");
+    }
+
+    /// Otherwise the first call after the peer's restart would fail.
+    #[tokio::test(start_paused = true)]
+    async fn an_idle_connection_that_the_peer_has_closed_is_dead() {
+        let (ours, theirs) = duplex(1 << 16);
+        let connection = Connection::with_stream(Box::new(ours));
+        drop(theirs);
+        tokio::time::sleep(SECOND).await;
+        assert!(connection.is_dead(), "the peer has closed the connection");
     }
 
     /// A connection that is idle after its last call was answered must not count as dead.

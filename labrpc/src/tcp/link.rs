@@ -81,6 +81,11 @@ impl ServerConnections {
         })
     }
 
+    /// Returns a link to the same server that shares no connection with this one.
+    pub(crate) fn unconnected_copy(&self) -> Arc<ServerConnections> {
+        ServerConnections::new(self.us.clone(), &self.address, self.name.as_deref())
+    }
+
     /// Returns the server's name, or its address if the name is not known.
     pub(crate) fn server_name(&self) -> &Arc<str> {
         self.name.as_ref().unwrap_or(&self.address)
@@ -110,7 +115,8 @@ impl ServerConnections {
         Err(CallFailure::NoReply)
     }
 
-    /// Large requests use a separate connection, so that a heartbeat never waits behind a snapshot.
+    /// Requests that are sent in pieces use a separate connection, so that others do not wait behind
+    /// them. The listener also discards its pieces if another request arrives between them.
     fn connection_slot_for(&self, request_bytes: usize) -> &Arc<Mutex<ConnectionSlot>> {
         if request_bytes > UNSPLIT_BYTES_MAX { &self.large } else { &self.small }
     }
@@ -273,7 +279,8 @@ mod tests {
             "127.0.0.1:0",
             None,
         );
-        let connection = Connection::with_stream(Box::new(duplex(1).0));
+        let (ours, _theirs) = duplex(1);
+        let connection = Connection::with_stream(Box::new(ours));
         link.small.lock().await.connection = Some(connection.clone());
         assert!(
             link.get_or_connect(&link.small).await.is_some(),
@@ -297,7 +304,7 @@ mod tests {
         assert!(lane.connection.is_none());
     }
 
-    /// On a shared connection, a heartbeat could wait behind a snapshot.
+    /// On a shared connection, a small request could wait behind a snapshot.
     #[test]
     fn large_requests_use_a_separate_connection() {
         let link = ServerConnections::new(

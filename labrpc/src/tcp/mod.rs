@@ -64,6 +64,7 @@ pub use tls::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Tls};
 use futures::future::BoxFuture;
 use labgob::Tag;
 use serde::de::DeserializeOwned;
+use socket2::{SockRef, TcpKeepalive};
 use tarpc::{client::RpcError, context::Context};
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::rustls;
@@ -80,6 +81,10 @@ pub const BACK_OFF_MAX: Duration = Duration::from_millis(500);
 /// The timeout for each step of opening a connection: connecting, TLS, and the greeting. It
 /// equals the longest time that the labs' clerks wait for a reply.
 pub const GREETING_MAX: Duration = Duration::from_secs(4);
+
+/// How long a connection may be idle before TCP sends a keepalive probe. Firewalls silently drop
+/// connections that are idle for a few minutes, and the next call would wait for [`CALL_MAX`].
+const KEEPALIVE_TIME: Duration = Duration::from_secs(30);
 
 /// The reason why a call has no result.
 #[derive(Debug, PartialEq, Eq)]
@@ -260,10 +265,11 @@ impl Party {
     }
 }
 
-/// Connects with `TCP_NODELAY`, so that short messages are sent immediately.
+/// Connects with `TCP_NODELAY`, so that short messages are sent immediately, and with keepalive.
 async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
     let stream = timeout(GREETING_MAX, TcpStream::connect(address)).await??;
     stream.set_nodelay(true)?;
+    SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_TIME))?;
     Ok(stream)
 }
 
@@ -294,6 +300,14 @@ mod tests {
     use std::os::fd::AsFd;
 
     use super::*;
+
+    #[tokio::test]
+    async fn idle_connections_are_kept_alive() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("any port");
+        let address = listener.local_addr().expect("the socket is bound").to_string();
+        let stream = connect_tcp(&address).await.expect("the server is listening");
+        assert!(SockRef::from(&stream).keepalive().expect("the socket option can be read"));
+    }
 
     /// Without `TCP_NODELAY`, a heartbeat can be delayed by 40 ms.
     #[tokio::test]
