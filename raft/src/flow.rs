@@ -13,7 +13,7 @@ use crate::{
     append_entries::AppendEntriesArgs,
     ready::Request,
     state::{Core, Progress, Role},
-    timing::{APPEND_BYTES_MAX, REPEATED_BYTES_MAX},
+    timing::REPEATED_BYTES_MAX,
 };
 
 /// What the leader may send to one follower.
@@ -24,9 +24,10 @@ pub(crate) enum Flow {
     /// The follower may be sent only small requests, until it answers request `since` or a later
     /// one.
     AwaitingAnswer { since: u64 },
-    /// Request `seq` is being sent in pieces. Heartbeats overtake it, so their replies do not show
-    /// that it was lost. The follower may be sent only small requests, and only when a heartbeat is
-    /// due, until `seq` itself is answered or fails. This happens only on real servers.
+    /// Request `seq` is on its way over a separate connection. Heartbeats overtake it, so their
+    /// replies do not show that it was lost. The follower may be sent only small requests, and only
+    /// when a heartbeat is due, until `seq` itself is answered or fails. This happens only on real
+    /// servers.
     Transferring { seq: u64 },
 }
 
@@ -43,7 +44,7 @@ impl Core {
     pub(crate) fn queue_to_follower(&mut self, peer: ServerId, mut request: Request) {
         let Role::Leader(leader) = &mut self.role else { return };
         let (flow, seq) = (&mut leader.progress[peer].flow, self.next_seq);
-        let is_transfer = self.sends_pieces && request.needs_pieces();
+        let is_transfer = self.sends_pieces && request.is_transfer();
         let is_small = !is_transfer && request.payload_bytes() <= REPEATED_BYTES_MAX;
         match flow {
             Flow::Open if is_transfer => *flow = Flow::Transferring { seq },
@@ -74,9 +75,10 @@ impl Core {
         }
     }
 
-    /// Returns this core, configured for a caller that sends snapshots, and entries above
-    /// [`APPEND_BYTES_MAX`], in pieces. The caller must report the reply to each such request, or
-    /// its failure, because the core does not repeat the request before that.
+    /// Returns this core, configured for a caller whose heartbeats overtake snapshots and requests
+    /// with more than 8 KiB of commands, because it sends those in pieces or over a separate
+    /// connection. The caller must report the reply to each such request, or its failure, because
+    /// the core does not repeat the request before that.
     pub fn sent_in_pieces(mut self) -> Self {
         self.sends_pieces = true;
         self
@@ -93,9 +95,9 @@ impl Request {
         }
     }
 
-    /// Returns whether a real server sends this request in pieces.
-    fn needs_pieces(&self) -> bool {
-        matches!(self, Request::InstallSnapshot(_)) || self.payload_bytes() > APPEND_BYTES_MAX
+    /// Returns whether a real server sends this request apart from its heartbeats.
+    pub(crate) fn is_transfer(&self) -> bool {
+        matches!(self, Request::InstallSnapshot(_)) || self.payload_bytes() > REPEATED_BYTES_MAX
     }
 
     /// Replaces a leader's request with a heartbeat that has no payload.

@@ -42,7 +42,7 @@ pub struct Core {
     pub(crate) servers: usize,
     pub(crate) election_deadline: Time,
     pub(crate) rng: SmallRng,
-    /// Whether large requests are sent in pieces. Only real servers do that.
+    /// Whether large requests are sent apart from heartbeats. Only real servers do that.
     pub(crate) sends_pieces: bool,
 
     // --- Work that `node.rs` has not taken yet ---

@@ -115,7 +115,7 @@ impl Shared {
 
     /// Sends a request like `Shared::send`, with four differences. It is sent only to a member of
     /// this group, it carries the directory's id, a vote request waits until the candidate's own
-    /// vote is durable, and a large request is sent in pieces.
+    /// vote is durable, and a large request is sent apart from the heartbeats.
     async fn send_when_allowed(self: Arc<Self>, Message { to, seq, request }: Message) {
         #[cfg(feature = "disk")]
         if !self.is_in_group(to).await {
@@ -132,8 +132,9 @@ impl Shared {
         if matches!(request, Request::RequestVote(_)) {
             self.persister.flushed().await;
         }
+        let is_transfer = request.is_transfer();
         match request {
-            Request::AppendEntries(args) => self.send_entries(to, seq, args).await,
+            Request::AppendEntries(args) => self.send_entries(to, seq, args, is_transfer).await,
             Request::InstallSnapshot(args) => self.send_snapshot(to, seq, args).await,
             Request::RequestVote(args) => {
                 let reply = self.peer(to).request_vote(context::current(), args).await;
@@ -144,12 +145,19 @@ impl Shared {
     }
 
     /// Sends entries or a heartbeat. An entry that does not fit into one message is sent in pieces.
-    async fn send_entries(self: Arc<Self>, to: ServerId, seq: u64, args: AppendEntriesArgs) {
+    async fn send_entries(
+        self: Arc<Self>,
+        to: ServerId,
+        seq: u64,
+        args: AppendEntriesArgs,
+        is_transfer: bool,
+    ) {
         let sent = args.sent(seq);
         let reply = if args.command_bytes() > APPEND_BYTES_MAX {
             self.send_pieces(to, LargeRequest::Entry(args)).await
         } else {
-            self.peer(to).append_entries(context::current(), args).await.map(LargeReply::Entry)
+            let peer = if is_transfer { self.transfer_peer(to) } else { self.peer(to) };
+            peer.append_entries(context::current(), args).await.map(LargeReply::Entry)
         };
         match reply {
             Ok(LargeReply::Entry(reply)) if reply != AppendEntriesReply::REFUSAL => {

@@ -28,6 +28,14 @@
 //!
 //! Nothing waits for the service's snapshot either. The log is compacted only once that snapshot is
 //! durable. Until then, the previous snapshot and the log describe the same state.
+//!
+//! # What waits for a slow link
+//!
+//! A follower starts an election if heartbeats wait too long behind other data on their connection.
+//! So Raft opens its own connection to each peer, for heartbeats, votes and requests that are small
+//! enough to be repeated. Any larger request is a *transfer*. It goes through the end that the
+//! service has provided, which the service's clerks may use too. Flow control (`flow.rs`) allows
+//! one transfer per follower at a time, and repeats it only if it fails.
 
 mod durable;
 mod peer;
@@ -48,7 +56,10 @@ use crate::{Persister, RaftEnd, ServerId, node::Shared};
 /// The state that a real server has in addition to that of the labs.
 #[derive(Debug)]
 pub(crate) struct RealServerState {
+    /// The ends for everything but transfers, which have their own connections.
     peers: Vec<RaftEnd>,
+    /// The ends for transfers.
+    transfer_peers: Vec<RaftEnd>,
     reads: read_index::PendingReads,
     /// The last index of the newest snapshot that was passed to the disk.
     newest_snapshot: AtomicU64,
@@ -60,13 +71,17 @@ pub(crate) struct RealServerState {
 impl RealServerState {
     #[cfg_attr(not(feature = "disk"), expect(unused_variables))]
     pub(crate) fn new(peers: &[RaftEnd], persister: &Persister, me: ServerId) -> RealServerState {
+        let transfer_peers: Vec<_> = peers.iter().cloned().map(RaftEnd::attended).collect();
+        let peers: Vec<_> =
+            transfer_peers.iter().cloned().map(RaftEnd::with_own_connections).collect();
         RealServerState {
-            peers: peers.iter().cloned().map(RaftEnd::attended).collect(),
             reads: read_index::PendingReads::default(),
             newest_snapshot: AtomicU64::new(0),
-            pieces: pieces::PieceTransferState::new(peers),
+            pieces: pieces::PieceTransferState::new(&transfer_peers),
             #[cfg(feature = "disk")]
-            rejoining: rejoin::RejoinState::new(persister, peers, me),
+            rejoining: rejoin::RejoinState::new(persister, &peers, me),
+            peers,
+            transfer_peers,
         }
     }
 

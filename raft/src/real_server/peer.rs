@@ -8,7 +8,7 @@ use tarpc::{
 
 use super::RealServerState;
 use crate::{
-    ServerId,
+    RaftEnd, ServerId,
     node::Shared,
     rpc::{RaftServiceClient, RaftServiceRequest, RaftServiceResponse},
 };
@@ -22,8 +22,9 @@ pub(super) const ORIGINAL_DIRECTORY: DirectoryId = 0;
 
 /// The endpoint through which a real server sends Raft's requests to one peer.
 pub(super) struct PeerEnd<'a> {
+    #[cfg_attr(not(feature = "disk"), expect(dead_code, reason = "only a disk has a directory"))]
     state: &'a RealServerState,
-    to: ServerId,
+    end: &'a RaftEnd,
 }
 
 impl Stub for PeerEnd<'_> {
@@ -35,16 +36,23 @@ impl Stub for PeerEnd<'_> {
         if let Some(rejoining) = &self.state.rejoining
             && rejoining.directory_id() != ORIGINAL_DIRECTORY
         {
-            return rejoining.send_with_directory_id(self.to, context, request).await;
+            return rejoining.send_with_directory_id(self.end, context, request).await;
         }
-        self.state.peers[self.to].ask(context, request).await
+        self.end.ask(context, request).await
     }
 }
 
 impl Shared {
-    /// Returns the client for calling the peer `to`.
+    /// Returns the client for sending heartbeats and other small requests to the peer `to`.
     pub(super) fn peer(&self, to: ServerId) -> RaftServiceClient<PeerEnd<'_>> {
-        PeerEnd { state: self.real_server_state(), to }.into()
+        let state = self.real_server_state();
+        PeerEnd { state, end: &state.peers[to] }.into()
+    }
+
+    /// Returns the client for sending the peer `to` a request that must not delay heartbeats.
+    pub(super) fn transfer_peer(&self, to: ServerId) -> RaftServiceClient<PeerEnd<'_>> {
+        let state = self.real_server_state();
+        PeerEnd { state, end: &state.transfer_peers[to] }.into()
     }
 
     /// Returns the id of this server's directory.

@@ -202,7 +202,7 @@ impl Shared {
             }
         }
         *request.payload() = payload;
-        let (peer, context) = (self.peer(to), context::current());
+        let (peer, context) = (self.transfer_peer(to), context::current());
         Ok(match request {
             LargeRequest::Entry(args) => {
                 LargeReply::Entry(peer.append_entries(context, args).await?)

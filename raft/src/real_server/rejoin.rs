@@ -137,11 +137,11 @@ impl RejoinState {
     /// Sends a Raft request together with the id of this server's directory.
     pub(super) async fn send_with_directory_id(
         &self,
-        to: ServerId,
+        end: &RaftEnd,
         context: context::Context,
         request: RaftServiceRequest,
     ) -> Result<RaftServiceResponse, RpcError> {
-        self.peers[to].raft(context, self.directory_id(), request).await
+        RejoinClient::from(end.untyped().client()).raft(context, self.directory_id(), request).await
     }
 
     /// Returns the role to report for a server that is not a full member yet.

@@ -23,10 +23,11 @@ fn has_payload(message: &Message) -> bool {
     !matches!(&message.request, Request::AppendEntries(args) if args.entries.is_empty())
 }
 
-/// Returns a leader that is configured like a real server, and its request with one command to
-/// follower 1.
+/// Returns a leader, and its request with one command to follower 1. For a huge command, the leader
+/// is configured like a real server.
 fn leader_and_request(command_bytes: usize) -> (Core, Message) {
-    let mut leader = established_leader(2, &[]).sent_in_pieces();
+    let leader = established_leader(2, &[]);
+    let mut leader = if command_bytes == HUGE_BYTES { leader.sent_in_pieces() } else { leader };
     leader.start(Bytes::from(vec![0; command_bytes]));
     let request = take_request_to(&mut leader, 1, ELECTION_TIME);
     assert!(has_payload(&request));

@@ -168,7 +168,8 @@ impl RaftService for SlowPeer {
 /// heartbeat.
 #[tokio::test(start_paused = true)]
 async fn a_large_request_is_not_repeated_while_in_flight() {
-    for last_included_index in [0, 5] {
+    for (last_included_index, bytes) in [(0, 10_000), (0, 300_000), (5, 300_000)] {
+        let payload = Bytes::from(vec![7; bytes]);
         let (net, peer, persister) =
             (Network::new(1, Latency::None), SlowPeer::default(), Persister::simulated());
         let slow = peer.clone();
@@ -184,7 +185,7 @@ async fn a_large_request_is_not_repeated_while_in_flight() {
             head,
             from: last_included_index + 1,
             entries: Vec::new(),
-            snapshot: Some(large_payload()),
+            snapshot: Some(payload.clone()),
         };
         storage::save(&persister, persist);
         let raft = Raft::make(ends.map(|end| end.client()).into(), 0, persister, apply_channel().0);
@@ -193,10 +194,11 @@ async fn a_large_request_is_not_repeated_while_in_flight() {
             .await
             .expect("the server is running");
         if last_included_index == 0 {
-            raft.start(large_payload());
+            raft.start(payload);
         }
         sleep(Duration::from_secs(2)).await;
-        assert_eq!(peer.0.load(Ordering::Relaxed), 1, "snapshot up to {last_included_index}");
+        let requests = peer.0.load(Ordering::Relaxed);
+        assert_eq!(requests, 1, "{bytes} bytes, and a snapshot up to {last_included_index}");
         raft.kill();
     }
 }

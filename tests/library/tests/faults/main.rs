@@ -1,6 +1,6 @@
 //! Tests the reference solutions with faults that the course's tests never cause. The tests use
-//! only public interfaces, and run without the simulator. Those in `over_tcp` use sockets, disks
-//! and the real clock, and all others use tokio's paused clock.
+//! only public interfaces, and run without the simulator. Those in `over_tcp` and `slow_follower`
+//! use sockets, disks and the real clock, and all others use tokio's paused clock.
 //!
 //! A seed determines the network and the faults, but not Raft's election timeouts. So every test
 //! asserts only what must hold in any run.
@@ -12,6 +12,8 @@ mod deadlines;
 mod over_tcp;
 mod rejoining;
 mod resending;
+#[cfg(feature = "servers")]
+mod slow_follower;
 mod slow_replies;
 mod stopping;
 mod unreadable_data;
