@@ -101,7 +101,7 @@ impl Request {
     }
 
     /// Replaces a leader's request with a heartbeat that has no payload.
-    fn into_heartbeat(self) -> Request {
+    pub(crate) fn into_heartbeat(self) -> Request {
         Request::AppendEntries(match self {
             Request::RequestVote(_) => return self,
             Request::AppendEntries(args) => AppendEntriesArgs { entries: Vec::new(), ..args },

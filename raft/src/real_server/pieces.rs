@@ -17,11 +17,15 @@ use crate::{
     append_entries::{AppendEntriesArgs, AppendEntriesReply},
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
     node::Shared,
+    ready::Request,
     state::Core,
 };
 
 /// The maximum payload of one piece.
 const PIECE_BYTES: usize = 2 << 20;
+
+/// The largest payload that leaves room in one message for the other fields of its request.
+const UNSPLIT_BYTES_MAX: usize = labgob::ENCODED_BYTES_MAX - 1024;
 
 /// A request with a large payload.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -196,9 +200,13 @@ impl Shared {
                 Ok(PieceReply::All(reply)) => return Ok(reply),
                 Ok(PieceReply::Part(next)) => start = payload.len().min(next as usize),
                 Ok(PieceReply::Refused) => return Err(labrpc::no_answer()),
-                // The peer may not offer the piece service, so send the whole request.
-                Err(_) if start == 0 => break,
-                Err(error) => return Err(error),
+                Err(error) => {
+                    let may_send_whole = start == 0 && payload.len() <= UNSPLIT_BYTES_MAX;
+                    if may_send_whole && self.lacks_piece_service(to, &request).await {
+                        break;
+                    }
+                    return Err(error);
+                }
             }
         }
         *request.payload() = payload;
@@ -211,6 +219,20 @@ impl Shared {
                 LargeReply::Snapshot(peer.install_snapshot(context, args).await?)
             }
         })
+    }
+
+    /// Returns whether `to` answers a heartbeat, but not an empty piece of `request`, whose payload
+    /// has been removed. A failed piece alone does not show this, because it may have been lost.
+    async fn lacks_piece_service(&self, to: ServerId, request: &LargeRequest) -> bool {
+        let heartbeat = match request.clone() {
+            LargeRequest::Entry(args) => Request::AppendEntries(args),
+            LargeRequest::Snapshot(args) => Request::InstallSnapshot(args),
+        };
+        let Request::AppendEntries(heartbeat) = heartbeat.into_heartbeat() else { return false };
+        let piece = Piece { request: request.clone(), offset: 0, done: false };
+        let pieces = &self.real_server_state().pieces.ends[to];
+        self.transfer_peer(to).append_entries(context::current(), heartbeat).await.is_ok()
+            && pieces.take(context::current(), self.directory_id(), piece).await.is_err()
     }
 
     async fn receive_piece(self: &Arc<Self>, piece: Piece) -> PieceReply {
@@ -440,6 +462,46 @@ mod tests {
         *request.payload() = vec![7; length].into();
         let reply = raft.shared.send_pieces(1, request).await.expect("the peer is reachable");
         assert_eq!(reply, LargeReply::Snapshot(InstallSnapshotReply { term: length as Term }));
+    }
+
+    /// Returns a network, a server on it, and that server's peer 1, which offers the services of a
+    /// real server or only those of the labs.
+    fn sender_and_peer(offers_pieces: bool) -> (Network, Raft, Raft) {
+        let net = Network::new(1, Latency::None);
+        let [sender, peer] = ["sender", "peer"].map(|name| {
+            let ends = [0, 1].map(|to| net.make_end(format!("{name} to {to}")).client());
+            Raft::make(ends.into(), 0, Persister::new(), apply_channel().0)
+        });
+        let services = Server::new().with(peer.service());
+        let services = if offers_pieces { services.with(peer.piece_service()) } else { services };
+        net.add_server("1", services);
+        net.connect("sender to 1", "1");
+        net.enable("sender to 1", true);
+        (net, sender, peer)
+    }
+
+    /// The network loses either the large requests or all requests, as if the peer were down.
+    #[tokio::test(start_paused = true)]
+    async fn a_lost_first_piece_does_not_trigger_an_unsplit_resend() {
+        for lost_from_bytes in [PIECE_BYTES, 0] {
+            let (net, sender, _peer) = sender_and_peer(true);
+            net.keep_requests_from("sender to 1", lost_from_bytes);
+            let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
+            *request.payload() = vec![7; 2 * PIECE_BYTES].into();
+            sender.shared.send_pieces(1, request).await.expect_err("the first piece is lost");
+            let lost = net.kept_bytes("sender to 1");
+            assert!(lost.iter().all(|bytes| *bytes < 2 * PIECE_BYTES), "lost requests: {lost:?}");
+        }
+    }
+
+    /// Encoding such a request would panic. The test needs little memory, because the pages of a
+    /// zeroed vector are allocated only when they are used.
+    #[tokio::test(start_paused = true)]
+    async fn a_request_that_exceeds_one_message_is_never_sent_whole() {
+        let (_net, sender, _peer) = sender_and_peer(false);
+        let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
+        *request.payload() = vec![0; labgob::ENCODED_BYTES_MAX].into();
+        sender.shared.send_pieces(1, request).await.expect_err("the peer takes no pieces");
     }
 
     /// A lost piece must not cause the whole request to be sent at once. Only a peer without the

@@ -67,13 +67,12 @@ impl Cluster {
         }
     }
 
-    /// Drops large requests to a server until the leader has tried twice. Each attempt consists of
-    /// two requests: the first piece, and then the whole request as a fallback.
+    /// Drops large requests to a server until the leader has tried twice.
     async fn drop_two_large_attempts(&self, to: usize) {
         let ends = [1, 2].map(|step| format!("{} to {to}", (to + step) % 3));
         ends.iter().for_each(|end| self.net.keep_requests_from(end, 100_000));
         let again = async {
-            while ends.iter().all(|end| self.net.kept(end) < 4) {
+            while ends.iter().all(|end| self.net.kept(end) < 2) {
                 sleep(Duration::from_millis(1)).await;
             }
         };
