@@ -20,7 +20,7 @@ use crate::{
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
     node::Shared,
     ready::{Message, Request},
-    state::Core,
+    state::{Core, Role},
     stopping::Refusal,
     timing::APPEND_BYTES_MAX,
 };
@@ -171,9 +171,27 @@ impl Shared {
         let sent = args.sent(seq);
         match self.send_pieces(to, LargeRequest::Snapshot(args)).await {
             Ok(LargeReply::Snapshot(reply)) if reply != InstallSnapshotReply::REFUSAL => {
-                self.step(|core, now| core.install_snapshot_reply(to, sent, reply, now));
+                let needs_another = self.step(|core, now| {
+                    core.install_snapshot_reply(to, sent, reply, now);
+                    sent.term == core.current_term && core.needs_snapshot(to)
+                });
+                if needs_another == Some(true) {
+                    tracing::warn!(
+                        "server {to} needs another snapshot, because the log was compacted while it \
+                         received the previous one. If this repeats, raise --log-bytes-max on all \
+                         servers, or that server will not catch up until the writes slow down"
+                    );
+                }
             }
             _ => self.handle_failure(to, seq, sent.term).await,
         }
+    }
+}
+
+impl Core {
+    /// Returns whether this server is the leader, and has discarded entries that `peer` needs next.
+    fn needs_snapshot(&self, peer: ServerId) -> bool {
+        matches!(&self.role, Role::Leader(leader)
+            if leader.progress[peer].next_index <= self.log.last_included_index())
     }
 }
