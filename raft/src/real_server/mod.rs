@@ -75,7 +75,7 @@ impl RealServerState {
         let peers: Vec<_> =
             transfer_peers.iter().cloned().map(RaftEnd::with_own_connections).collect();
         RealServerState {
-            reads: read_index::PendingReads::default(),
+            reads: read_index::PendingReads::new(peers.len()),
             newest_snapshot: AtomicU64::new(0),
             pieces: pieces::PieceTransferState::new(&transfer_peers),
             #[cfg(feature = "disk")]

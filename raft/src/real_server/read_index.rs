@@ -11,20 +11,42 @@ mod tests;
 
 use std::{
     mem,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use tarpc::context;
-use tokio::sync::{mpsc, oneshot};
+use tokio::{
+    sync::{Semaphore, mpsc, oneshot},
+    time::timeout,
+};
 
 use crate::{
-    Index, Raft, append_entries::AppendEntriesArgs, node::Shared, state::Core,
+    Index, Raft, ServerId, append_entries::AppendEntriesArgs, node::Shared, state::Core,
     timing::ELECTION_TIMEOUT,
 };
 
+/// The maximum number of rounds in which one peer has been asked and has not answered yet. Rounds
+/// follow each other at the pace of the fastest majority, which would flood a slower peer's link.
+const UNANSWERED_ROUNDS_MAX: usize = 16;
+
 /// The reads that wait for the next round of heartbeats to confirm the leader.
-#[derive(Debug, Default)]
-pub(super) struct PendingReads(Mutex<ReadQueue>);
+#[derive(Debug)]
+pub(super) struct PendingReads {
+    queue: Mutex<ReadQueue>,
+    /// For each peer, one permit for each further heartbeat that it may be sent.
+    permits: Vec<Semaphore>,
+}
+
+impl PendingReads {
+    pub(super) fn new(servers: usize) -> PendingReads {
+        let permits = (0..servers).map(|_| Semaphore::new(UNANSWERED_ROUNDS_MAX)).collect();
+        PendingReads { queue: Mutex::default(), permits }
+    }
+
+    fn lock_queue(&self) -> MutexGuard<'_, ReadQueue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
 /// The reply channels of the waiting reads, and whether a task is already sending heartbeats to
 /// confirm the leader.
@@ -47,13 +69,7 @@ impl Raft {
     pub async fn read_index(&self) -> Option<Index> {
         let (sender, answer) = oneshot::channel();
         let is_confirming = {
-            let mut waiting = self
-                .shared
-                .real_server_state()
-                .reads
-                .0
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let mut waiting = self.shared.real_server_state().reads.lock_queue();
             waiting.reads.push(sender);
             mem::replace(&mut waiting.is_confirming, true)
         };
@@ -69,8 +85,7 @@ impl Shared {
     async fn confirm_reads(self: Arc<Self>) {
         loop {
             let reads = {
-                let mut waiting =
-                    self.real_server_state().reads.0.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut waiting = self.real_server_state().reads.lock_queue();
                 waiting.is_confirming = !waiting.reads.is_empty();
                 mem::take(&mut waiting.reads)
             };
@@ -79,11 +94,10 @@ impl Shared {
             }
             // A leader that cannot reach a majority within an election timeout has probably been
             // deposed.
-            let index =
-                tokio::time::timeout(ELECTION_TIMEOUT.end, self.clone().confirm_leadership())
-                    .await
-                    .ok()
-                    .flatten();
+            let index = timeout(ELECTION_TIMEOUT.end, self.clone().confirm_leadership())
+                .await
+                .ok()
+                .flatten();
             // The receiver is gone if the reader has given up.
             for read in reads {
                 read.send(index).ok();
@@ -98,24 +112,40 @@ impl Shared {
             let core = &self.lock().core;
             (core.leadership_check_heartbeat()?, core.majority(), core.me)
         };
-        let (term, index) = (heartbeat.term, heartbeat.leader_commit);
+        let index = heartbeat.leader_commit;
         let (confirmation, mut confirmed) = mpsc::unbounded_channel();
         for peer in (0..self.peers.len()).filter(|&peer| peer != me) {
-            let (shared, heartbeat, confirmation) =
-                (self.clone(), heartbeat.clone(), confirmation.clone());
-            tokio::spawn(async move {
-                let reply = shared.peer(peer).append_entries(context::current(), heartbeat).await;
-                if reply.is_ok_and(|reply| reply.term == term) {
-                    // The receiver is gone if a majority has already answered.
-                    confirmation.send(()).ok();
-                }
-            });
+            let (heartbeat, confirmation) = (heartbeat.clone(), confirmation.clone());
+            tokio::spawn(self.clone().ask_for_confirmation(peer, heartbeat, confirmation));
         }
         drop(confirmation);
         for _ in 1..majority {
             confirmed.recv().await?;
         }
         Some(index)
+    }
+
+    /// Sends `heartbeat` to `peer`, and reports on `confirmation` if the peer is still in its term.
+    /// Sends nothing if the round ends while the peer has too many unanswered heartbeats.
+    async fn ask_for_confirmation(
+        self: Arc<Self>,
+        peer: ServerId,
+        heartbeat: AppendEntriesArgs,
+        confirmation: mpsc::UnboundedSender<()>,
+    ) {
+        let _permit = tokio::select! {
+            biased;
+            permit = self.real_server_state().reads.permits[peer].acquire() => permit,
+            () = confirmation.closed() => return,
+        };
+        let (term, peer) = (heartbeat.term, self.peer(peer));
+        // No round lasts longer than this, so a lost heartbeat need not keep its permit either.
+        let reply =
+            timeout(ELECTION_TIMEOUT.end, peer.append_entries(context::current(), heartbeat));
+        if matches!(reply.await, Ok(Ok(reply)) if reply.term == term) {
+            // The receiver is gone if a majority has already answered.
+            confirmation.send(()).ok();
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 //! whose replies reflect their state when the request arrives and take 20 ms to return.
 
 use std::{
-    sync::atomic::{AtomicU64, Ordering},
+    sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::Duration,
 };
 
@@ -179,6 +179,35 @@ async fn a_cancelled_read_does_not_block_other_reads() {
 async fn a_majority_suffices_for_a_read() {
     let fixture = Fixture::with_leader().await;
     fixture.net.enable("2", false);
+    assert_eq!(fixture.raft.read_index().await, Some(1));
+}
+
+/// Peer 2 answers nothing, so it must not be asked in every round. Once it answers again, it must
+/// be able to confirm the leader, although its earlier heartbeats were never answered.
+#[tokio::test(start_paused = true)]
+async fn reads_do_not_flood_a_slow_peer() {
+    const READS: u64 = 30;
+    let (fixture, requests) = (Fixture::with_leader().await, Arc::new(AtomicU64::new(0)));
+    let (peer, counter) = (fixture.peers.clone(), requests.clone());
+    let is_slow = Arc::new(AtomicBool::new(true));
+    let is_still_slow = is_slow.clone();
+    let service = Service::new("RaftService", move |ctx, request| {
+        counter.fetch_add(1, Ordering::Relaxed);
+        let delay = if is_still_slow.load(Ordering::Relaxed) { 3600 } else { 0 };
+        let reply = peer.clone().serve().serve(ctx, request);
+        async move {
+            sleep(Duration::from_secs(delay)).await;
+            reply.await
+        }
+    });
+    fixture.net.add_server("2", Server::new().with(service));
+    for _ in 0..READS {
+        assert_eq!(fixture.raft.read_index().await, Some(1));
+    }
+    let requests = requests.load(Ordering::Relaxed);
+    assert!(requests < READS, "the slow peer got {requests} requests during {READS} reads");
+    is_slow.store(false, Ordering::Relaxed);
+    fixture.net.enable("1", false);
     assert_eq!(fixture.raft.read_index().await, Some(1));
 }
 
