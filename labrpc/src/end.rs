@@ -184,8 +184,8 @@ impl<Req, Resp> ClientEnd<Req, Resp> {
         ClientEnd { is_strict: true, ..self }
     }
 
-    /// Gives an end that calls over TCP its own connections, so that its requests do not wait behind
-    /// those of its earlier clones. Any other end is returned unchanged.
+    /// Gives an end that calls over TCP its own connections, so that its requests do not wait
+    /// behind those of its earlier clones. Any other end is returned unchanged.
     #[must_use]
     pub fn with_own_connections(self) -> Self {
         #[cfg(feature = "tcp")]

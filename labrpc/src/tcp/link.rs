@@ -115,8 +115,8 @@ impl ServerConnections {
         Err(CallFailure::NoReply)
     }
 
-    /// Requests that are sent in pieces use a separate connection, so that others do not wait behind
-    /// them. The listener also discards its pieces if another request arrives between them.
+    /// Requests that are sent in pieces use a separate connection, so that others do not wait
+    /// behind them. The listener also discards the pieces if another request arrives between them.
     fn connection_slot_for(&self, request_bytes: usize) -> &Arc<Mutex<ConnectionSlot>> {
         if request_bytes > UNSPLIT_BYTES_MAX { &self.large } else { &self.small }
     }

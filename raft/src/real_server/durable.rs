@@ -177,9 +177,9 @@ impl Shared {
                 });
                 if needs_another == Some(true) {
                     tracing::warn!(
-                        "server {to} needs another snapshot, because the log was compacted while it \
-                         received the previous one. If this repeats, raise --log-bytes-max on all \
-                         servers, or that server will not catch up until the writes slow down"
+                        "server {to} needs another snapshot, because the log was compacted while \
+                         it received the previous one. If this repeats, raise --log-bytes-max on \
+                         all servers, or that server will not catch up until the writes slow down"
                     );
                 }
             }
