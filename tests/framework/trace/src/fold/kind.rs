@@ -47,6 +47,11 @@ impl EventClassifier {
     /// each other.
     pub(super) fn classify(&mut self, event: &Event) -> (FoldingEffect, u64) {
         let mut hasher = DefaultHasher::new();
+        if event.topic() == "PRINT" {
+            // A loop often prints a counter.
+            (event.server(), event.text("text").map(without_digits)).hash(&mut hasher);
+            return (FoldingEffect::Routine, hasher.finish());
+        }
         event.fields.hash(&IGNORED_FIELDS, &IGNORED_NUMERIC_FIELDS, &mut hasher);
         if let Some(reason) = event.text(Name::Why) {
             without_digits(reason).hash(&mut hasher);
@@ -89,9 +94,9 @@ impl EventClassifier {
     }
 }
 
-/// Removes the digits from a reason, because reasons mention terms and indexes.
-fn without_digits(reason: &str) -> String {
-    reason.chars().filter(|character| !character.is_ascii_digit()).collect()
+/// Removes the digits from a reason or a print, which may mention terms, indexes and counters.
+fn without_digits(text: &str) -> String {
+    text.chars().filter(|character| !character.is_ascii_digit()).collect()
 }
 
 /// Compares two numeric fields of an event. Returns `None` if the event lacks either field.

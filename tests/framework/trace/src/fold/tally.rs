@@ -10,11 +10,15 @@ const REPETITIONS_MIN: usize = 3;
 /// Repetitions that span fewer microseconds than this are not folded.
 const FOLDED_MICROS_MIN: u64 = 200_000;
 
+/// This many repeated prints are folded however brief they are, because a loop prints quickly.
+const BRIEF_PRINTS_MIN: usize = 12;
+
 /// Summarizes events that repeat earlier ones in one line. Returns `None` if they are too few or
 /// too brief to be worth folding.
 pub(super) fn summarize_repeated_events(events: &[&Event]) -> Option<String> {
     let micros = events.last()?.micros().saturating_sub(events[0].micros());
-    if micros < FOLDED_MICROS_MIN {
+    let prints = events.iter().filter(|event| event.topic() == "PRINT").count();
+    if micros < FOLDED_MICROS_MIN && prints < BRIEF_PRINTS_MIN {
         return None;
     }
     let alike = [Event::topic, Event::name, Event::server, Event::method].into_iter().fold(

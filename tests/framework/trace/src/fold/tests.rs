@@ -135,6 +135,15 @@ fn an_event_that_the_caller_lists_is_never_folded() {
     assert_eq!(event_indices(&rows), (0..20).collect::<Vec<_>>());
 }
 
+/// A loop's prints are folded, although they differ in a counter and take almost no time.
+#[test]
+fn the_prints_of_a_loop_are_folded() {
+    let print = |t: u64, text: String| json!({"t": t, "topic": "PRINT", "event": "line", "server": "worker 1", "text": text});
+    let pairs = (0..50).map(|n| print(n, format!("pair {n}")));
+    let rows = fold_into_rows(&pairs.chain([print(50, "done".into())]).collect::<Vec<_>>());
+    assert!(matches!(rows[..], [Row::Event(0), Row::Folded(_), Row::Event(50)]), "{rows:?}");
+}
+
 /// Two repetitions are too few to fold.
 #[test]
 fn two_repetitions_are_not_folded() {
