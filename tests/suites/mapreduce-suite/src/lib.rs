@@ -16,7 +16,8 @@ pub use solution::LinkedSolution;
 
 use simulator::Case;
 
-/// The harness of one test: the books, a working directory, and the programs that run there.
+/// Sets up one test of Lab 1. It creates the input files and a working directory, and starts the
+/// coordinator and the workers there.
 pub type JobHarness = mapreduce_tests::Harness<LinkedSolution>;
 
 /// The name of earlier releases.

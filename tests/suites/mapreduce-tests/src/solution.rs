@@ -17,7 +17,8 @@ pub trait Solution {
     fn adapter() -> &'static dyn Adapter;
 }
 
-/// A test is a plain function of its simulation, so it finds the solution here.
+/// The adapter that was passed to [`register`]. It is in a static because a test function's only
+/// argument is its `Sim`, so there is no other way to hand it the adapter.
 static ADAPTER: OnceLock<&dyn Adapter> = OnceLock::new();
 
 /// Makes the tests of this crate run on the solution behind `adapter`. A program has only one
