@@ -79,6 +79,14 @@ fn a_panic_that_stops_the_job_is_reported_before_the_time_limit() {
 }
 
 #[test]
+fn the_error_of_all_workers_is_reported_before_the_time_limit() {
+    let worker = "echo a > mr-out-0; echo 'Error: Bad file descriptor' >&2; exit 1";
+    let run = Run::new("TestWc", WAIT_FOR_WORKERS, worker);
+    run.assert_verdict(false, "Worker 1 exited with an error: Bad file descriptor.");
+    assert!(!run.output.contains("took longer"), "{}", run.output);
+}
+
+#[test]
 fn a_panic_of_the_coordinator_or_in_an_unwritten_function_fails_the_test() {
     let coordinator = format!("{WRITE_RESULT}; {}", panic_with("no such task"));
     Run::new("wc", &coordinator, "").assert_verdict(false, "no such task");

@@ -9,10 +9,14 @@ use std::{
     marker::PhantomData,
     os::unix::fs::{MetadataExt, symlink},
     path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
-use protocol::{Failure, Section};
+use protocol::{Failure, FailureKind, Section};
 use simulator::{Sim, StepGuard};
 use tokio::process::Command;
 
@@ -22,6 +26,7 @@ use super::{
     process::Process,
     solution::{Adapter, RegisteredSolution, Solution},
     started::ProcessList,
+    stuck_job,
     test_folder::{self, TestFolder},
 };
 
@@ -31,6 +36,8 @@ const WORKER_START_DELAY: Duration = Duration::from_secs(1);
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The seed of the generated input texts.
 const INPUT_TEXT_SEED: u64 = 6824;
+/// The application that makes its worker exit or stall at random.
+const CRASHING_APP: &str = "crash";
 
 /// The harness as the tests use it.
 pub type JobHarness = Harness<RegisteredSolution>;
@@ -51,6 +58,8 @@ pub struct Harness<S> {
     started: ProcessList,
     worker_panics: PanicVerdict,
     pub(super) panics: PanicRecord,
+    /// A lower bound on the size of the correct output for the books.
+    output_bytes_min: Arc<AtomicU64>,
     solution: PhantomData<fn() -> S>,
 }
 
@@ -85,7 +94,10 @@ impl<S: Solution> Harness<S> {
         let (traced, clock) = (started.clone(), sim.clone());
         sim.add_event_source(move || traced.timeline(&clock));
         let counted = started.clone();
-        sim.set_work_done_reporter(move || counted.describe_job_progress());
+        sim.set_work_done_reporter(move || {
+            let progress = counted.describe_job_progress();
+            counted.headline().into_iter().fold(progress, |text, line| format!("{text}\n{line}"))
+        });
         let worker_panics =
             if sim.checks().is_strict() { PanicVerdict::Failure } else { PanicVerdict::Warning };
         Self {
@@ -97,6 +109,7 @@ impl<S: Solution> Harness<S> {
             started,
             worker_panics,
             panics: PanicRecord::default(),
+            output_bytes_min: Arc::new(AtomicU64::new(1)),
             solution: PhantomData,
         }
     }
@@ -111,6 +124,25 @@ impl<S: Solution> Harness<S> {
     /// ignore the workers' exit statuses.
     pub(super) fn ignoring_worker_panics(self) -> Self {
         Self { worker_panics: PanicVerdict::Ignored, ..self }
+    }
+
+    /// Makes the test fail early if all workers fail and leave the job unfinished. This is for
+    /// tests that run one job on the books, and replace no worker.
+    pub(super) fn ending_if_all_workers_fail(self) -> Self {
+        let (sim, processes) = (self.sim.clone(), self.started.clone());
+        let (folder, bytes_min) = (self.working_directory(), Arc::clone(&self.output_bytes_min));
+        tokio::spawn(async move {
+            stuck_job::wait_after_errors(&processes, &folder, &bytes_min).await;
+            let outcome = "All workers have failed, and the job's output is incomplete.";
+            let lines: Vec<_> = processes.headline().into_iter().chain([outcome.into()]).collect();
+            sim.note_failure(FailureKind::Check, lines.join("\n"), "", 0);
+        });
+        self
+    }
+
+    /// Returns a sentence about a process that has failed or is silent, if there is one.
+    pub(super) fn headline(&self) -> Option<String> {
+        self.started.headline()
     }
 
     /// Returns the working directory of all processes.
@@ -189,6 +221,9 @@ impl<S: Solution> Harness<S> {
             folder: command.as_std().get_current_dir().expect("it has been set").to_owned(),
         };
         let place = self.started.add(program, &self.root.path().join("logs"), has_journal);
+        if program == WORKER && command.as_std().get_args().any(|it| it == CRASHING_APP) {
+            place.record_crashing_app();
+        }
         Process::start(command, program, variable, place, panics)
     }
 
@@ -251,7 +286,10 @@ impl<S: Solution> Harness<S> {
     /// Runs the sequential reference program on all books, and returns all output lines in byte
     /// order.
     pub async fn run_sequential(&self, app: &str) -> Vec<String> {
-        self.run_sequential_on_files(app, &self.files).await
+        let correct = self.run_sequential_on_files(app, &self.files).await;
+        let bytes = correct.iter().map(|line| line.len() as u64).sum();
+        self.output_bytes_min.store(bytes, Ordering::Relaxed);
+        correct
     }
 
     /// Runs the sequential reference program on these files, and returns all output lines in byte
@@ -329,7 +367,8 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Fails with the course's message unless `holds` is true. The message is preceded by the
-    /// programs' error messages, and followed by the rule that was broken.
+    /// programs' error messages or a sentence about a failed process, and followed by the rule that
+    /// was broken.
     #[track_caller]
     pub fn check(&self, holds: bool, message: &str) {
         if !holds {
@@ -337,6 +376,11 @@ impl<S: Solution> Harness<S> {
             let mut lines: Vec<String> =
                 errors.iter().map(|error| format!("--- {error}")).collect();
             lines.push(message.to_owned());
+            if let Some(headline) = self.headline().filter(|_| errors.is_empty()) {
+                // Go's test output has the course's message in its first line.
+                let at = if prints_script_lines(&self.sim) { 0 } else { lines.len() };
+                lines.insert(at, headline);
+            }
             let rule = self.started.describe_broken_rule();
             lines.extend(rule.map(|rule| format!("{}{rule}", Failure::CAUSE_PREFIX)));
             if prints_script_lines(&self.sim) {
@@ -376,10 +420,7 @@ impl<S: Solution> Harness<S> {
         for mut worker in workers {
             let status = worker.wait_for_exit().await;
             if self.sim.checks().is_strict() {
-                self.check(
-                    status.success(),
-                    &format!("--- {} ended with {status}: {}", worker.name(), worker.output()),
-                );
+                self.check(status.success(), &format!("--- {} ended with {status}", worker.name()));
             } else if !status.success() {
                 let message = format!(
                     "{} ended with {status}; after a successful job, every process should exit with 0",
@@ -415,7 +456,15 @@ fn prepare_folder(sim: &Sim, started: &ProcessList, folder: &Path) {
     sim.set_server_state_reporter(move || {
         let kept = test_folder::keep(&folder)
             .map(|()| format!("the job's files and logs are kept in {}", folder.display()));
-        reported.report(&clock).into_iter().chain(kept).collect()
+        // A graded run has no timeline, and its folder is out of the student's reach.
+        let prints =
+            clock.trace_file().map(|_| reported.describe_last_prints(&folder.join("logs")));
+        reported
+            .report(&clock)
+            .into_iter()
+            .chain(prints.into_iter().flatten())
+            .chain(kept)
+            .collect()
     });
 }
 

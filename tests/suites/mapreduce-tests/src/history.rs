@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 
 /// The start of an event in a process's output. The control character separates JSON texts.
 const EVENT_PREFIX: &[u8] = b"\x1e[";
+/// No event is longer than this, because the given code shortens the texts in it.
+const EVENT_BYTES_MAX: usize = 4096;
 /// This many entries are kept from the beginning of a history, and as many from its end. A worker
 /// that polls without a pause has thousands in each second.
 const ENTRIES_PER_END_MAX: usize = 2000;
@@ -26,6 +28,12 @@ pub(super) fn split_off_event(line: &mut Vec<u8>) -> Option<Vec<u8>> {
     let candidate = line.ends_with(b"}]\n").then_some(&*line)?;
     let start = candidate.windows(EVENT_PREFIX.len()).rposition(|bytes| bytes == EVENT_PREFIX)?;
     Some(line.split_off(start).split_off(1))
+}
+
+/// Removes and returns the end of an unfinished `line`, if an event may begin there.
+pub(super) fn split_off_unfinished_event(line: &mut Vec<u8>) -> Vec<u8> {
+    let distance = line.iter().rev().take(EVENT_BYTES_MAX).position(|it| *it == EVENT_PREFIX[0]);
+    distance.map_or_else(Vec::new, |distance| line.split_off(line.len() - 1 - distance))
 }
 
 /// An event of a process, with its time in microseconds since 1970.
@@ -55,6 +63,9 @@ pub(super) struct History {
     first: Vec<Entry>,
     omitted: u64,
     last: VecDeque<Entry>,
+    print_count: u64,
+    last_print_at: u64,
+    last_event_at: u64,
 }
 
 impl History {
@@ -62,18 +73,36 @@ impl History {
         let line = line.trim_ascii_end();
         if !line.is_empty() {
             let beginning = line[..line.len().min(PRINT_BYTES_MAX)].to_vec();
-            self.add(Entry::Print(micros_since_1970(), beginning));
+            self.print_count += 1;
+            self.last_print_at = micros_since_1970();
+            self.add(Entry::Print(self.last_print_at, beginning));
         }
     }
 
     /// Adds an event that `split_off_event` has returned.
     pub(super) fn add_reported_event(&mut self, event: Vec<u8>) {
+        self.last_event_at = micros_since_1970();
         self.add(Entry::Event(event));
     }
 
     /// Adds something that the test does to the process now.
     pub(super) fn add_action(&mut self, name: &str) {
-        self.add(Entry::Event(json!([micros_since_1970(), name, {}]).to_string().into_bytes()));
+        self.add_reported_event(json!([micros_since_1970(), name, {}]).to_string().into_bytes());
+    }
+
+    /// Returns how many lines the process has printed, including those that are not kept.
+    pub(super) fn print_count(&self) -> u64 {
+        self.print_count
+    }
+
+    /// Returns when the last print was added, or 0 if there is none.
+    pub(super) fn last_print_at(&self) -> u64 {
+        self.last_print_at
+    }
+
+    /// Returns when the last event other than a print was added, or 0 if there is none.
+    pub(super) fn last_event_at(&self) -> u64 {
+        self.last_event_at
     }
 
     fn add(&mut self, entry: Entry) {
@@ -126,6 +155,9 @@ mod tests {
         assert_eq!(split_off_event(&mut line).as_deref(), Some(&b"[7,\"map\",{}]\n"[..]));
         assert_eq!(line, b"half a");
         assert_eq!(split_off_event(&mut b"[{}]\n".to_vec()), None);
+        line.extend(b"\x1e[7,");
+        assert_eq!(split_off_unfinished_event(&mut line), b"\x1e[7,");
+        assert_eq!(split_off_unfinished_event(&mut line), b"");
     }
 
     #[test]

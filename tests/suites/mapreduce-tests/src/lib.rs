@@ -8,6 +8,7 @@
 //! programs listed in [`interface`] and reads their files. Start reading at `official.rs`, then
 //! `harness.rs`.
 
+mod activity;
 mod compat;
 mod elsewhere;
 mod extra;
@@ -16,16 +17,19 @@ mod harness;
 mod history;
 pub mod interface;
 mod journal;
+mod log_file;
 mod lossy_link;
 mod official;
 mod official_crash;
 mod panic_verdict;
 mod panics;
+mod printed;
 mod process;
 mod small_job;
 mod solution;
 mod spring_2026;
 mod started;
+mod stuck_job;
 mod test_folder;
 mod timeline;
 mod work;

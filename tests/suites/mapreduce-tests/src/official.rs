@@ -20,7 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: three workers run, and the output is compared with the sequential program's as soon as
 /// the coordinator has exited.
 async fn wc(sim: Sim) {
-    let rig = JobHarness::new(&sim, "wc");
+    let rig = JobHarness::new(&sim, "wc").ending_if_all_workers_fail();
     let correct = rig.run_sequential("wc").await;
     let mut coordinator = rig.start_coordinator_expecting(3).await;
     let workers: Vec<_> = (0..3).map(|_| rig.start_single_threaded_worker("wc")).collect();
@@ -33,7 +33,7 @@ async fn wc(sim: Sim) {
 /// Goal: all values arrive intact, and workers exit when the job is done. Method: two workers run,
 /// and the output is compared when one of them has exited.
 async fn indexer(sim: Sim) {
-    let rig = JobHarness::new(&sim, "indexer");
+    let rig = JobHarness::new(&sim, "indexer").ending_if_all_workers_fail();
     let correct = rig.run_sequential("indexer").await;
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.start_single_threaded_worker("indexer");
@@ -46,7 +46,7 @@ async fn indexer(sim: Sim) {
 /// Goal: two workers run map tasks at the same time. Method: each map call emits its process ID and
 /// the number of concurrent calls that it saw.
 async fn map_parallelism(sim: Sim) {
-    let rig = JobHarness::new(&sim, "map parallelism");
+    let rig = JobHarness::new(&sim, "map parallelism").ending_if_all_workers_fail();
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.start_single_threaded_worker("mtiming");
     rig.start_single_threaded_worker("mtiming").wait_for_exit().await;
@@ -65,7 +65,7 @@ async fn map_parallelism(sim: Sim) {
 /// Goal: two workers run reduce tasks at the same time. Method: each reduce call returns the number
 /// of concurrent calls that it saw.
 async fn reduce_parallelism(sim: Sim) {
-    let rig = JobHarness::new(&sim, "reduce parallelism");
+    let rig = JobHarness::new(&sim, "reduce parallelism").ending_if_all_workers_fail();
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.start_single_threaded_worker("rtiming");
     rig.start_single_threaded_worker("rtiming").wait_for_exit().await;
@@ -79,7 +79,7 @@ async fn reduce_parallelism(sim: Sim) {
 /// Goal: without failures, each map task runs once. Method: each map call leaves a file and takes 2
 /// to 5 seconds, and the reduce call counts the files.
 async fn job_count(sim: Sim) {
-    let rig = JobHarness::new(&sim, "job count");
+    let rig = JobHarness::new(&sim, "job count").ending_if_all_workers_fail();
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.start_single_threaded_worker("jobcount");
     rig.start_single_threaded_worker("jobcount").wait_for_exit().await;
@@ -108,7 +108,7 @@ async fn job_count(sim: Sim) {
 /// everything is done. Method: two reduce tasks take three seconds. Once the first of the four
 /// processes has exited, the output must not change.
 async fn early_exit(sim: Sim) {
-    let rig = JobHarness::new(&sim, "early exit");
+    let rig = JobHarness::new(&sim, "early exit").ending_if_all_workers_fail();
     let mut coordinator = rig.start_coordinator_expecting(3).await;
     let [mut one, mut two, mut three] =
         [(); 3].map(|()| rig.start_single_threaded_worker("early_exit"));

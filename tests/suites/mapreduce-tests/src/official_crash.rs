@@ -30,10 +30,7 @@ async fn crash(sim: Sim) {
     let ended = async {
         let status = coordinator.wait_for_exit().await;
         done.store(true, Ordering::Relaxed);
-        rig.check(
-            status.success(),
-            &format!("--- the coordinator failed with {status}: {}", coordinator.output()),
-        );
+        rig.check(status.success(), &format!("--- the coordinator failed with {status}"));
     };
     join4(
         ended,

@@ -3,23 +3,15 @@
 //! The course ignores how a worker ends, and its own skeleton dies with an error once the
 //! coordinator is gone. A worker's panic alone therefore does not fail an official test.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc};
 
 use protocol::FailureKind;
 use simulator::{Lock, Sim};
 
-use super::{
-    interface::{COORDINATOR, WORKER},
-    panics::Panic,
-    started::ProcessList,
-    test_folder::find_files,
-};
+use super::{interface::COORDINATOR, panics::Panic, started::ProcessList, stuck_job};
 
 /// The start of the panic message of a function that a guided handout leaves to the student.
 const UNWRITTEN_FUNCTION_PREFIX: &str = "not yet implemented: Lab ";
-/// How long a job must be without workers and output to count as stuck. Tests that replace dead
-/// workers do so within a second.
-const STUCK_SECONDS: u32 = 5;
 
 /// The effect of a panic that does not stop the job.
 #[derive(Clone, Copy, PartialEq)]
@@ -91,21 +83,8 @@ impl PanicReporter {
 
     /// Fails the test if the job can no longer finish, instead of waiting for the time limit.
     async fn fail_if_job_gets_stuck(self, Panic { file, line, message }: Panic) {
-        let mut seconds = 0;
-        while seconds < STUCK_SECONDS {
-            let started = self.processes.count();
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            let is_stuck = self.processes.count() == started
-                && !self.processes.is_running(WORKER)
-                && !self.has_output();
-            seconds = if is_stuck { seconds + 1 } else { 0 };
-        }
+        stuck_job::wait_after_panic(&self.processes, &self.folder).await;
         let message = format!("{message}\nall workers have ended, and the job has no output");
         self.sim.note_failure(FailureKind::Panic, message, &file, line);
-    }
-
-    fn has_output(&self) -> bool {
-        let files = find_files(&self.folder, |name| name.starts_with("mr-out"));
-        files.iter().any(|file| file.metadata().is_ok_and(|file| file.len() > 0))
     }
 }

@@ -5,6 +5,9 @@ const BACKTRACE_NOTE_PREFIX: &str = "note: run with `RUST_BACKTRACE";
 const BACKTRACE_HEADING: &str = "stack backtrace:";
 /// The text by which the first line of a panic message is recognised.
 const PANIC_LINE_MARKER: &str = " panicked at ";
+/// A panic's message stops growing at this size. Only the first panic of a process ends with a
+/// note, so all further prints would otherwise be added to a later one.
+const MESSAGE_BYTES_MAX: usize = 100_000;
 
 /// A panic of another process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +34,7 @@ impl PanicDetector {
                 return self.coming.take();
             }
             Some(panic) if panic.message.is_empty() => panic.message = line.to_owned(),
+            Some(panic) if panic.message.len() >= MESSAGE_BYTES_MAX => {}
             Some(panic) => panic.message += &format!("\n{line}"),
         }
         None

@@ -2,11 +2,11 @@
 
 use std::{
     ffi::OsStr,
-    fs::{self, File},
-    io::{self, Write},
+    fs, io,
     os::fd::OwnedFd,
     path::{Path, PathBuf},
     process::{self, ExitStatus, Stdio},
+    sync::{Arc, Weak},
     time::Duration,
 };
 
@@ -17,18 +17,26 @@ use nix::{
     },
     unistd::Pid,
 };
+use simulator::Lock;
 use tokio::{
-    io::{AsyncBufReadExt, BufReader},
+    io::{AsyncBufReadExt, AsyncReadExt, BufReader},
     process::{Child, ChildStderr, Command},
     task::JoinHandle,
 };
 
 use super::{
-    harness::POLL_INTERVAL, history::split_off_event, interface::SEQUENTIAL,
-    panic_verdict::PanicReporter, panics::PanicDetector, started::ProcessHandle,
-    test_folder::read_text,
+    activity::{self, SAMPLE_INTERVAL},
+    harness::POLL_INTERVAL,
+    history::{split_off_event, split_off_unfinished_event},
+    interface::SEQUENTIAL,
+    log_file::LogFile,
+    panic_verdict::PanicReporter,
+    panics::PanicDetector,
+    started::ProcessHandle,
 };
 
+/// A longer line is handled in pieces, because a loop with `print!` may never end its line.
+const LINE_BYTES_MAX: u64 = 64 << 10;
 const LISTEN_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const LISTEN_POLLS_MAX: u32 = 50;
 /// The flags that `/proc/net/unix` shows for a socket that accepts connections.
@@ -37,9 +45,10 @@ const LISTENING_FLAGS: &str = "00010000";
 /// A process that is killed when this is dropped. Its output goes to a file. If it panics, the test
 /// fails immediately, except that a worker's panic is only a warning in a run that is not strict.
 pub struct Process {
-    child: Child,
+    /// The listener shares the child, to get its exit status even if the test does not wait for it.
+    child: Arc<Lock<Child>>,
     place: ProcessHandle,
-    /// The task that reads the output. It ends when the stream closes.
+    /// The task that reads the output. It ends when the stream is closed and the status is known.
     listener: Option<JoinHandle<()>>,
     program: String,
     pid: i32,
@@ -55,7 +64,7 @@ impl Process {
         place: ProcessHandle,
         panics: PanicReporter,
     ) -> Self {
-        let log = File::create(place.log()).expect("the log can be written");
+        let log = LogFile::create(&place.log()).expect("the log can be written");
         // Use environment variables rather than options, because programs that do not support them
         // simply ignore them.
         let journal = place.journal();
@@ -85,8 +94,16 @@ impl Process {
         place.record_pid(pid);
         let output = ChildStderr::from_std(process::ChildStderr::from(OwnedFd::from(output)))
             .expect("the runtime can watch a pipe");
-        let listener = Some(tokio::spawn(read_output(output, log, panics, place.clone())));
-        Self { child, place, listener, program: program.to_owned(), pid }
+        let child = Arc::new(Lock::new(child));
+        let (watched, record) = (Arc::downgrade(&child), place.clone());
+        let listener = tokio::spawn(async move {
+            read_output(output, log, panics, &record).await;
+            if let Some(status) = poll_exit_status(&watched).await {
+                record.record_status(status);
+            }
+        });
+        tokio::spawn(sample_until_exit(place.clone()));
+        Self { child, place, listener: Some(listener), program: program.to_owned(), pid }
     }
 
     /// Returns the name of the program.
@@ -107,7 +124,8 @@ impl Process {
     /// Sends the process a signal, unless it is known to have exited.
     pub fn signal(&self, signal: Signal) {
         // The process may have just exited, but its PID is not reused until it has been waited for.
-        if self.child.id().is_some() {
+        let child = self.child.lock();
+        if child.id().is_some() {
             self.place.record_signal(signal);
             kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
         }
@@ -139,11 +157,7 @@ impl Process {
 
     /// Returns whether `/proc` shows a thread that is running, or waiting for a CPU or the disk.
     pub(super) fn is_known_to_be_busy(&self) -> bool {
-        let threads = fs::read_dir(format!("/proc/{}/task", self.pid)).into_iter().flatten();
-        threads.flatten().any(|thread| {
-            let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
-            stat.rsplit_once(") ").is_some_and(|(_, state)| state.starts_with(['R', 'D']))
-        })
+        activity::has_runnable_thread(self.pid)
     }
 
     /// Waits until a signal has stopped the process. Returns false if it exits instead, and then
@@ -159,18 +173,20 @@ impl Process {
     }
 
     /// Kills the process as `kill -9` does, and waits until it is gone.
-    pub async fn kill(mut self) {
+    pub async fn kill(self) {
         self.place.record_killed();
-        self.child.kill().await.expect("our own process can be killed");
+        self.child.lock().start_kill().expect("our own process can be killed");
+        poll_exit_status(&Arc::downgrade(&self.child)).await;
     }
 
     /// Waits until the process has exited, and returns its status.
     pub async fn wait_for_exit(&mut self) -> ExitStatus {
-        let status = self.child.wait().await.expect("our own process can be waited for");
         if let Some(listener) = &mut self.listener {
             listener.await.expect("the task that reads the output does not panic");
             self.listener = None;
         }
+        let status = self.child.lock().try_wait().ok().flatten();
+        let status = status.expect("our own process can be waited for");
         self.place.record_exit(status);
         status
     }
@@ -180,9 +196,10 @@ impl Process {
         tokio::time::timeout(time, self.wait_for_exit()).await.ok()
     }
 
-    /// Returns everything written so far to standard output and standard error.
+    /// Returns everything written so far to standard output and standard error. Of more than 2 MB,
+    /// only the beginning and the end are kept.
     pub fn output(&self) -> String {
-        read_text(&self.place.log()).expect("the log can be read")
+        self.place.read_log()
     }
 }
 
@@ -200,27 +217,52 @@ fn set_or_remove_env_var(command: &mut Command, name: &str, value: Option<&OsStr
     };
 }
 
+/// Waits for a child's exit status. Returns `None` if the child has been dropped, or if
+/// `wait_until_stopped` has taken the status.
+async fn poll_exit_status(child: &Weak<Lock<Child>>) -> Option<ExitStatus> {
+    loop {
+        if let Some(status) = child.upgrade()?.lock().try_wait().ok()? {
+            return Some(status);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn sample_until_exit(place: ProcessHandle) {
+    while !place.has_exited() {
+        place.take_sample();
+        tokio::time::sleep(SAMPLE_INTERVAL).await;
+    }
+}
+
 /// Copies a process's prints to its log, adds them and its events to its history, and reports each
 /// panic as soon as it appears.
 async fn read_output(
     output: ChildStderr,
-    mut log: File,
+    mut log: LogFile,
     panics: PanicReporter,
-    place: ProcessHandle,
+    place: &ProcessHandle,
 ) {
     let mut lines = BufReader::new(output);
     let (mut line, mut listener) = (Vec::new(), PanicDetector::default());
     loop {
-        let has_ended = !lines.read_until(b'\n', &mut line).await.is_ok_and(|length| length > 0);
+        let length = (&mut lines).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await;
+        let has_ended = !length.is_ok_and(|length| length > 0);
         if let Some(event) = split_off_event(&mut line) {
             place.edit_history(|history| history.add_reported_event(event));
         } else if !line.is_empty() {
-            log.write_all(&line).expect("the log can be written");
+            let is_whole = has_ended || line.ends_with(b"\n");
+            let rest = if is_whole { Vec::new() } else { split_off_unfinished_event(&mut line) };
+            log.append(&line).expect("the log can be written");
+            if log.is_too_long() {
+                place.without_log_readers(|| log.remove_middle()).expect("the log can be written");
+            }
             place.edit_history(|history| history.add_print(&line));
             if let Some(panic) = listener.process_line(&String::from_utf8_lossy(&line)) {
                 panics.report(panic);
             }
             line.clear();
+            line.extend(rest);
         }
         if has_ended {
             break;

@@ -225,6 +225,7 @@ impl SmallJob {
     }
 
     /// Fails the test with the story and its `outcome`, or with a worker's panic if there was one.
+    /// A process that has failed or is silent is mentioned first.
     #[track_caller]
     pub(super) fn fail(&self, outcome: impl fmt::Display) -> ! {
         self.fail_with_story(format!("{} {outcome}", self.story))
@@ -239,7 +240,10 @@ impl SmallJob {
     #[track_caller]
     fn fail_with_story(&self, story: String) -> ! {
         self.rig.panics.blame_worker_panic(&self.rig.sim, &story);
-        self.rig.sim.fail(story)
+        match self.rig.headline() {
+            Some(headline) => self.rig.sim.fail(format!("{headline}\n{story}")),
+            None => self.rig.sim.fail(story),
+        }
     }
 
     /// Decides the test's rule, and fails with `outcome` unless it `holds`.

@@ -27,21 +27,21 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 async fn mr_wc(sim: Sim) {
-    let rig = JobHarness::new(&sim, "wc");
+    let rig = JobHarness::new(&sim, "wc").ending_if_all_workers_fail();
     let correct = rig.run_sequential("wc").await;
     run_job(&rig, "wc", 3).await;
     check_output(&rig, &sorted_output_lines(&rig), &correct);
 }
 
 async fn mr_indexer(sim: Sim) {
-    let rig = JobHarness::new(&sim, "indexer");
+    let rig = JobHarness::new(&sim, "indexer").ending_if_all_workers_fail();
     let correct = rig.run_sequential("indexer").await;
     run_job(&rig, "indexer", 2).await;
     check_output(&rig, &sorted_output_lines(&rig), &correct);
 }
 
 async fn mr_map_parallel(sim: Sim) {
-    let rig = JobHarness::new(&sim, "map parallelism");
+    let rig = JobHarness::new(&sim, "map parallelism").ending_if_all_workers_fail();
     run_job(&rig, "mtiming", 2).await;
     let output = text_of_all_output_files(&rig);
     let workers = output.matches("times-").count();
@@ -50,7 +50,7 @@ async fn mr_map_parallel(sim: Sim) {
 }
 
 async fn mr_reduce_parallel(sim: Sim) {
-    let rig = JobHarness::new(&sim, "reduce parallelism");
+    let rig = JobHarness::new(&sim, "reduce parallelism").ending_if_all_workers_fail();
     run_job(&rig, "rtiming", 2).await;
     let output = text_of_all_output_files(&rig);
     let parallel = Regex::new("[a-z] 2").expect("the expression is valid");
@@ -58,7 +58,7 @@ async fn mr_reduce_parallel(sim: Sim) {
 }
 
 async fn mr_job_count(sim: Sim) {
-    let rig = JobHarness::new(&sim, "job count");
+    let rig = JobHarness::new(&sim, "job count").ending_if_all_workers_fail();
     run_job(&rig, "jobcount", 4).await;
     let output = text_of_all_output_files(&rig);
     let expected = format!("a {}", rig.files.len());
@@ -70,7 +70,7 @@ async fn mr_job_count(sim: Sim) {
 
 /// The output must be complete as soon as any process has exited.
 async fn mr_early_exit(sim: Sim) {
-    let rig = JobHarness::new(&sim, "early exit");
+    let rig = JobHarness::new(&sim, "early exit").ending_if_all_workers_fail();
     let mut processes = vec![rig.start_coordinator_expecting(4).await];
     processes.extend((0..4).map(|_| rig.start_single_threaded_worker("early_exit")));
     select_all(processes.iter_mut().map(|process| Box::pin(process.wait_for_exit()))).await;
@@ -113,7 +113,7 @@ async fn run_job(rig: &JobHarness, app: &str, workers: usize) {
 
 async fn wait_for_success(rig: &JobHarness, coordinator: &mut Process) {
     let status = coordinator.wait_for_exit().await;
-    rig.check(status.success(), &format!("coordinator: {status}\n{}", coordinator.output()));
+    rig.check(status.success(), &format!("coordinator: {status}"));
 }
 
 /// Returns the contents of the files whose names match, including files in subfolders.

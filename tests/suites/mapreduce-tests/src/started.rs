@@ -1,6 +1,9 @@
 //! Tracks all processes of a test and what they printed and did, for the report of a failure.
 
+mod headline;
+
 use std::{
+    cmp::Reverse,
     path::{Path, PathBuf},
     process::ExitStatus,
     sync::Arc,
@@ -11,10 +14,11 @@ use serde_json::{Value, json};
 use simulator::{Lock, Sim};
 
 use super::{
+    activity::{Activity, Sample, Samples},
     history::{History, ProcessEvent, micros_since_1970},
     interface::{COORDINATOR, SEQUENTIAL, WORKER},
     journal,
-    panics::{self, Panic},
+    printed::{self, ERROR_MESSAGE_PREFIX},
     test_folder::read_text,
     timeline,
     work::{JobProgress, KnownWorker},
@@ -25,16 +29,12 @@ use super::{
 const TIMELINE_PROCESSES_PER_END_MAX: usize = 30;
 /// A report mentions a call that has had no reply for at least this many seconds.
 const UNANSWERED_SECONDS_MIN: f64 = 1.0;
-/// The maximum number of characters shown of a process's last message.
-const OUTPUT_TAIL_MAX: usize = 400;
-/// The number of last lines that are shown of a process that has printed no recognisable error.
+/// The number of last lines that are shown of one process.
 const OUTPUT_TAIL_LINES: usize = 3;
+/// The number of last lines that are shown of all processes together, if the run has a timeline.
+const LAST_PRINTS_MAX: usize = 4;
 /// The maximum number of lines of one kind that are printed. The rest are only counted.
 const LINES_MAX: usize = 12;
-/// The prefix of the programs' error messages.
-const ERROR_MESSAGE_PREFIX: &str = "error: ";
-/// The prefix with which Rust prints the error that `main` returns.
-const MAIN_ERROR_PREFIX: &str = "Error: ";
 
 /// The list of processes. Clones share the same list.
 #[derive(Clone, Default)]
@@ -48,6 +48,7 @@ struct ProcessRecord {
     log: PathBuf,
     journal: Option<PathBuf>,
     end: ExitState,
+    /// The status of a process that has exited by itself, even if the test has not waited for it.
     status: Option<ExitStatus>,
     /// When the process started, in microseconds since 1970.
     started_at: u64,
@@ -57,7 +58,12 @@ struct ProcessRecord {
     killed_at: Option<u64>,
     /// Whether the test has paused the process with `SIGSTOP`, and has not resumed it yet.
     is_stopped: bool,
+    /// Whether its application exits and stalls on purpose.
+    runs_crashing_app: bool,
+    /// Whether it has exited in an earlier round of the test.
+    is_of_earlier_round: bool,
     history: History,
+    samples: Samples,
 }
 
 /// What the test knows about how a process ended.
@@ -69,7 +75,7 @@ enum ExitState {
     /// of the test. Reports leave it out.
     Settled,
     /// The process exited with a failure status.
-    Bad(ExitStatus),
+    Bad,
 }
 
 /// A handle to one process in the list.
@@ -93,6 +99,15 @@ impl ProcessHandle {
         self.with_record(|one| one.log.clone())
     }
 
+    pub(super) fn read_log(&self) -> String {
+        self.with_record(|one| one.read_log())
+    }
+
+    /// Runs `edit` while no report can read the log.
+    pub(super) fn without_log_readers<T>(&self, edit: impl FnOnce() -> T) -> T {
+        self.with_record(|_| edit())
+    }
+
     /// Returns the file for the journal, if the process should write one.
     pub(super) fn journal(&self) -> Option<PathBuf> {
         self.with_record(|one| one.journal.clone())
@@ -106,9 +121,29 @@ impl ProcessHandle {
         self.with_record(|one| one.pid = pid);
     }
 
-    /// Records that the process exited by itself.
+    pub(super) fn record_crashing_app(&self) {
+        self.with_record(|one| one.runs_crashing_app = true);
+    }
+
+    pub(super) fn has_exited(&self) -> bool {
+        self.with_record(|one| one.has_exited())
+    }
+
+    /// Records what the process is doing now.
+    pub(super) fn take_sample(&self) {
+        let (pid, prints) = self.with_record(|one| (one.pid, one.history.print_count()));
+        let sample = Sample::take(pid, prints);
+        self.with_record(|one| one.samples.add(sample));
+    }
+
+    /// Records the exit status, unless the test has killed the process.
+    pub(super) fn record_status(&self, status: ExitStatus) {
+        self.with_record(|one| one.status = one.killed_at.is_none().then_some(status));
+    }
+
+    /// Records that the test has waited for the process, which has exited.
     pub(super) fn record_exit(&self, status: ExitStatus) {
-        let end = if status.success() { ExitState::Settled } else { ExitState::Bad(status) };
+        let end = if status.success() { ExitState::Settled } else { ExitState::Bad };
         self.with_record(|one| (one.end, one.status) = (end, Some(status)));
     }
 
@@ -148,6 +183,27 @@ impl ProcessList {
         self.0.lock().iter().any(|one| one.program == program && one.closed_at.is_none())
     }
 
+    /// Returns whether workers have been started, and all of them have exited with a failure.
+    pub(super) fn have_all_workers_failed(&self) -> bool {
+        let list = self.0.lock();
+        let mut workers = list.iter().filter(|one| one.program == WORKER).peekable();
+        workers.peek().is_some() && workers.all(|one| one.failure_status().is_some())
+    }
+
+    /// Returns whether the coordinator may be completing the output without workers. That is so if
+    /// it is busy, or if `reduce` has been called and the last worker has exited right after an
+    /// RPC, from which it may have learnt that no task is left.
+    pub(super) fn may_coordinator_be_finishing(&self) -> bool {
+        let list = self.0.lock();
+        let of = |program| list.iter().filter(move |one| one.program == program);
+        let events = |one: &ProcessRecord| one.history.events().into_iter().map(|event| event.name);
+        let last_worker = of(WORKER).max_by_key(|one| one.closed_at);
+        let last_event = last_worker.and_then(|one| events(one).rfind(|name| name != "print"));
+        of(COORDINATOR).any(|one| one.samples.activity() == Activity::Busy)
+            || (last_event.is_some_and(|name| name == "return")
+                && of(WORKER).flat_map(events).any(|name| name == "reduce"))
+    }
+
     /// Adds a process that is about to start, and whose log goes into the folder `logs`.
     pub(super) fn add(&self, program: &str, logs: &Path, has_journal: bool) -> ProcessHandle {
         let mut list = self.0.lock();
@@ -168,7 +224,10 @@ impl ProcessList {
             closed_at: None,
             killed_at: None,
             is_stopped: false,
+            runs_crashing_app: false,
+            is_of_earlier_round: false,
             history: History::default(),
+            samples: Samples::default(),
         });
         ProcessHandle { list: self.clone(), index: list.len() - 1 }
     }
@@ -198,6 +257,7 @@ impl ProcessList {
     pub(super) fn hide_exited_processes(&self) {
         for one in self.0.lock().iter_mut().filter(|one| one.end != ExitState::Unknown) {
             one.end = ExitState::Settled;
+            one.is_of_earlier_round = true;
             one.journal = None;
         }
     }
@@ -213,7 +273,7 @@ impl ProcessList {
     pub(super) fn error_messages(&self) -> Vec<String> {
         let mut reasons: Vec<String> = Vec::new();
         for one in self.0.lock().iter().filter(|one| one.end != ExitState::Settled) {
-            let text = read_text(&one.log).unwrap_or_default();
+            let text = one.read_log();
             let lines = text.lines().filter_map(|line| line.strip_prefix(ERROR_MESSAGE_PREFIX));
             for reason in lines.map(|line| line.trim_start_matches("the job has failed: ")) {
                 if !reasons.iter().any(|known| known.ends_with(reason)) {
@@ -226,7 +286,7 @@ impl ProcessList {
     }
 
     /// Describes which processes still run and what they wait for, the errors of processes, and the
-    /// job's progress. Without a timeline, the last prints of each process are shown too.
+    /// job's progress. Without a timeline, each process's last prints are among the errors.
     pub(super) fn report(&self, sim: &Sim) -> Vec<String> {
         let (began, now) = (start_of_run(sim) as f64 / 1e6, sim.now().as_secs_f64());
         let has_timeline = sim.trace_file().is_some();
@@ -254,17 +314,35 @@ impl ProcessList {
         lines
     }
 
+    /// Returns the last prints of the processes that have printed most recently, under a heading
+    /// that names the folder `logs`. Returns no lines if nothing but errors has been printed.
+    pub(super) fn describe_last_prints(&self, logs: &Path) -> Vec<String> {
+        let list = self.0.lock();
+        let is_shown = |one: &&ProcessRecord| one.program != SEQUENTIAL && !one.is_of_earlier_round;
+        let mut latest: Vec<_> = list.iter().filter(is_shown).collect();
+        latest.sort_by_key(|one| Reverse(one.history.last_print_at()));
+        let tails = latest.iter().map(|one| one.last_prints()).filter(|lines| !lines.is_empty());
+        let tails: Vec<_> = tails.take(LAST_PRINTS_MAX).collect();
+        let Some(share) = LAST_PRINTS_MAX.checked_div(tails.len()) else { return Vec::new() };
+        let lines = tails.iter().rev().flat_map(|tail| &tail[tail.len().saturating_sub(share)..]);
+        let heading = format!("last prints (the rest is in {}):", logs.display());
+        [heading].into_iter().chain(lines.cloned()).collect()
+    }
+
     /// Returns a line with the processes that have not ended, and one for each unanswered call.
     fn describe_running_processes(&self) -> Vec<String> {
         let (mut names, mut calls) = (Vec::new(), Vec::new());
         for one in self.0.lock().iter().filter(|one| !one.has_exited()) {
             let (name, events) = (&one.name, one.history.events());
-            let mut latest = events.iter().rev().map(|event| event.name.as_str());
-            if latest.find(|event| ["paused", "resumed"].contains(event)) == Some("paused") {
+            if one.is_paused() {
                 names.push(format!("{name} (paused by the test)"));
                 continue;
             }
-            names.push(name.clone());
+            names.push(match one.samples.activity() {
+                Activity::Busy => format!("{name} (busy)"),
+                Activity::Asleep => format!("{name} (idle or blocked)"),
+                Activity::Printing | Activity::Unknown => name.clone(),
+            });
             for request in timeline::unanswered_requests(&events) {
                 let seconds = micros_since_1970().saturating_sub(request.at) as f64 / 1e6;
                 if seconds >= UNANSWERED_SECONDS_MIN {
@@ -283,8 +361,14 @@ impl ProcessList {
         let journals = self.read_journals();
         let works: Vec<JobProgress<'_>> =
             journals.iter().filter_map(|entries| JobProgress::new(entries)).collect();
+        let has_had_workers = self.0.lock().iter().any(|one| one.program == WORKER);
+        let unfinished = if has_had_workers && !self.is_running(WORKER) {
+            "the job did not end, and no worker is running"
+        } else {
+            "the job did not end"
+        };
         if let Some(work) = works.iter().find(|work| !work.is_done()) {
-            return format!("the job did not end; {}", work.describe_task_counts());
+            return format!("{unfinished}; {}", work.describe_task_counts());
         }
         let list = self.0.lock();
         let left = |program: &str| {
@@ -294,7 +378,7 @@ impl ProcessList {
         let done =
             if works.is_empty() { "no coordinator is running" } else { "all tasks are done" };
         match (left(COORDINATOR), left(WORKER)) {
-            (1.., _) if works.is_empty() => "the job did not end".to_owned(),
+            (1.., _) if works.is_empty() => unfinished.to_owned(),
             (1.., _) => "all tasks are done, but the coordinator has not ended".to_owned(),
             (0, 0) => String::new(),
             (0, 1) => format!("{done}, but a worker has not ended"),
@@ -313,6 +397,22 @@ impl ProcessRecord {
         self.closed_at.or(self.killed_at).is_some() || self.end != ExitState::Unknown
     }
 
+    /// Returns whether the test, or the application `stop` at its request, has paused the process.
+    fn is_paused(&self) -> bool {
+        let mut names = self.history.events().into_iter().map(|event| event.name);
+        self.is_stopped
+            || names.rfind(|name| name == "paused" || name == "resumed").as_deref()
+                == Some("paused")
+    }
+
+    fn failure_status(&self) -> Option<ExitStatus> {
+        self.status.filter(|status| !status.success())
+    }
+
+    fn read_log(&self) -> String {
+        read_text(&self.log).unwrap_or_default()
+    }
+
     /// Returns the process's history, from its start to its end.
     fn events(&self) -> Vec<ProcessEvent> {
         let start = ProcessEvent::new(self.started_at, "started", json!({ "pid": self.pid }));
@@ -325,52 +425,38 @@ impl ProcessRecord {
 
     /// Formats the process, whether it has exited, and its last message.
     fn describe(&self, message: &str) -> String {
-        let how = match self.end {
-            ExitState::Bad(status) => format!(" ({status})"),
-            _ if self.has_exited() => " (has exited)".to_owned(),
-            _ => String::new(),
+        let how = match self.failure_status() {
+            Some(status) => format!(" ({status})"),
+            None if self.has_exited() => " (has exited)".to_owned(),
+            None => String::new(),
         };
-        let message: String = message.chars().take(OUTPUT_TAIL_MAX).collect();
         format!("{}{how}: {message}", self.name)
     }
 
     /// Returns the process's panic or last error in one line. Without one, returns the end of its
-    /// output, unless the timeline shows that.
+    /// output, unless the run has a timeline and so shows the last prints separately.
     fn last_message(&self, has_timeline: bool) -> Option<String> {
-        let text = read_text(&self.log).ok()?;
-        match panics::first_panic_in_log(&text) {
-            Some(Panic { file, line, message }) => {
-                Some(format!("panicked at {file}:{line}: {}", message.replace('\n', " ")))
-            }
-            None => last_error(&text).or_else(|| last_lines(&text).filter(|_| !has_timeline)),
-        }
+        let text = self.read_log();
+        printed::panic_or_error(&text).or_else(|| {
+            let lines = (!has_timeline).then(|| printed::last_lines(&text, OUTPUT_TAIL_LINES))?;
+            (!lines.is_empty()).then(|| lines.join(" | ") + printed::remark_on_gap(&text))
+        })
+    }
+
+    /// Returns a line for each of the last prints, apart from the error that has ended the process.
+    fn last_prints(&self) -> Vec<String> {
+        let text = self.read_log();
+        let has_error = self.failure_status().is_some() && self.end != ExitState::Settled;
+        let text = if has_error { printed::before_error(&text) } else { &text };
+        let mut lines = printed::last_lines(text, LAST_PRINTS_MAX);
+        lines.last_mut().into_iter().for_each(|last| *last += printed::remark_on_gap(text));
+        lines.iter().map(|line| format!("  {}: {line}", self.name)).collect()
     }
 }
 
 /// Returns when the run began, in microseconds since 1970.
 fn start_of_run(sim: &Sim) -> u64 {
     micros_since_1970().saturating_sub(sim.now().as_micros() as u64)
-}
-
-fn nonempty_lines(text: &str) -> Vec<&str> {
-    text.lines().map(str::trim).filter(|line| !line.is_empty()).collect()
-}
-
-/// Returns a program's last lines, as one line.
-fn last_lines(text: &str) -> Option<String> {
-    nonempty_lines(text).rchunks(OUTPUT_TAIL_LINES).next().map(|last| last.join(" | "))
-}
-
-/// Returns a program's last error message with its causes, as one line.
-fn last_error(text: &str) -> Option<String> {
-    let lines = nonempty_lines(text);
-    if let Some(start) = lines.iter().rposition(|line| line.starts_with(MAIN_ERROR_PREFIX)) {
-        // `anyhow` prints the causes below a heading.
-        let parts = lines[start..].iter().filter(|line| **line != "Caused by:");
-        return Some(parts.copied().collect::<Vec<_>>().join(": "));
-    }
-    // The lines after such an error message are only advice.
-    lines.into_iter().rfind(|line| line.starts_with(ERROR_MESSAGE_PREFIX)).map(str::to_owned)
 }
 
 /// Keeps the first `LINES_MAX` lines, and replaces the others with a line that counts them.

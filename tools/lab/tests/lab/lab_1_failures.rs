@@ -4,9 +4,9 @@
 //! produce the symptoms of a bug.
 #![cfg(unix)]
 
-use std::{path::Path, process::Command};
+use std::{fs, path::Path, process::Command, thread};
 
-use test_support::{LabRunner, assert_contains_all, output_to_string};
+use test_support::{LabRunner, assert_contains_all, includes_repetitions, output_to_string};
 
 /// Builds the programs of Lab 1, which its suite starts.
 pub(crate) fn build_lab_1_programs() {
@@ -21,6 +21,19 @@ pub(crate) fn build_lab_1_programs() {
 /// Runs the test `wc` with these shell scripts as the coordinator and the worker, and returns its
 /// output.
 fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
+    let (code, printed) = run_with_scripts(&LabRunner::new(), "1/wc", coordinator, worker);
+    assert_eq!(code, Some(1), "{printed}");
+    assert!(printed.contains("*** FAILED SOME TESTS\n"), "{printed}");
+    printed
+}
+
+/// Runs any test with these scripts, and returns the exit code and the output of `lab`.
+fn run_with_scripts(
+    lab: &LabRunner,
+    test: &str,
+    coordinator: &str,
+    worker: &str,
+) -> (Option<i32>, String) {
     build_lab_1_programs();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for program in ["mapreduce-suite", "mrsequential"] {
@@ -35,13 +48,9 @@ fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
         &format!("now=$(date +%s)\n{coordinator}"),
     );
     write_shell_script(&folder.path().join("mrworker"), worker);
-    let lab = LabRunner::new();
-    let output = lab.command(&["test", "--", "1/wc"]).env("LAB_SUITES", folder.path()).output();
+    let output = lab.command(&["test", "--", test]).env("LAB_SUITES", folder.path()).output();
     let output = output.expect("lab can be started");
-    let printed = output_to_string(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{printed}{}", output_to_string(&output.stderr));
-    assert!(printed.contains("*** FAILED SOME TESTS\n"), "{printed}");
-    printed
+    (output.status.code(), output_to_string(&output.stdout) + &output_to_string(&output.stderr))
 }
 
 /// Writes an executable shell script.
@@ -128,7 +137,8 @@ exec 2>&-; echo $$ >> pid; exit 1";
     assert_contains_all(
         &run_wc_test_with_scripts(&coordinator, worker),
         &[
-            "(has exited): Error: opening mr-7-0: No such file\n",
+            "exited with an error: opening mr-7-0: No such file.\n",
+            "(exit status: 1): Error: opening mr-7-0: No such file\n",
             "map task 6 was given to worker ",
             "which has exited without reporting it",
         ],
@@ -143,6 +153,8 @@ fn the_report_ends_with_the_prints_of_processes_that_have_exited_and_promises_no
         &printed,
         &[
             "(real clock; each run is different)",
+            "last prints (the rest is in ",
+            "coordinator: listening",
             "last events:",
             "worker 3: PROC exits",
             "coordinator: PRINT done",
@@ -151,4 +163,74 @@ fn the_report_ends_with_the_prints_of_processes_that_have_exited_and_promises_no
         ],
     );
     assert!(!printed.contains("replay") && !printed.contains("SEED="), "{printed}");
+}
+
+#[test]
+fn a_worker_that_prints_in_a_loop_is_called_busy_and_its_prints_are_folded_and_limited() {
+    let coordinator = "until [ -d first ]; do sleep 0.1; done; sleep 7";
+    let worker = format!("mkdir first 2>&- || exec sleep 60; exec yes '{:<999}'", "pair 0");
+    let lab = LabRunner::new();
+    let (_, printed) = run_with_scripts(&lab, "1/wc", coordinator, &worker);
+    let parts = ["is busy, as in an endless loop", "--- wc test: FAIL", ": pair 0 (", " times)"];
+    assert_contains_in_order(&printed, &parts);
+    assert_eq!(printed.contains(" (idle or blocked)"), has_proc(), "{printed}");
+    let logs = printed.split_once("the rest is in ").and_then(|(_, rest)| rest.split_once("):"));
+    let logs = fs::read_dir(logs.expect("the report names the folder").0).expect("it is kept");
+    let largest = logs.map(|log| log.unwrap().metadata().unwrap().len()).max();
+    assert!(largest.is_some_and(|bytes| (1_000_000..2_100_000).contains(&bytes)), "{largest:?}");
+}
+
+/// Returns whether this system shows what a process's threads are doing.
+fn has_proc() -> bool {
+    Path::new("/proc/self/stat").exists()
+}
+
+/// Returns a shell command that reports an event of the timeline.
+fn report_event(name: &str) -> String {
+    format!(r#"printf '\036[%s000000,"{name}",{{"call":1}}]\n' $(date +%s)"#)
+}
+
+#[test]
+fn the_report_begins_with_the_process_that_is_gone_or_silent() {
+    if !includes_repetitions() {
+        return;
+    }
+    let state = |known| if has_proc() { known } else { "is silent" };
+    let (send, end) = (report_event("send"), report_event("return"));
+    let wait = "until [ -e started ]; do sleep 0.1; done; sleep 8";
+    let overflow = "echo \"thread 'main' has overflowed its stack\"; ulimit -c 0; kill -ABRT $$";
+    let cases = [
+        (overflow, String::new(), "The coordinator had a stack overflow"),
+        (wait, "exit 3".into(), "Worker 1 exited with status 3"),
+        (wait, format!("{send}; {end}; exec sleep 60"), state("Worker 1 is blocked")),
+        (wait, format!("{send}; {end}; while :; do :; done"), state("Worker 1 is busy")),
+    ];
+    for (coordinator, worker, headline) in cases {
+        let printed = run_wc_test_with_scripts(coordinator, &format!("touch started; {worker}"));
+        assert_contains_in_order(&printed, &[headline, "--- wc output is not the same"]);
+    }
+}
+
+/// Each coordinator outlives its workers by more than the time after which a job counts as stuck.
+#[test]
+fn a_coordinator_may_finish_long_after_its_workers_have_exited_with_an_error() {
+    if !includes_repetitions() {
+        return;
+    }
+    let (write, error) = ("echo a 8 > mr-out-0", "echo 'Error: no coordinator'; exit 1");
+    let told_to_exit = format!("{}; {}; {error}", report_event("reduce"), report_event("return"));
+    let cases = [
+        (format!("{write}; sleep 16"), error),
+        (format!("sleep 16; {write}"), &told_to_exit),
+        (format!("sleep 16; {write}"), "mkdir first && exit 0; exit 1"),
+    ];
+    thread::scope(|scope| {
+        for (coordinator, worker) in &cases {
+            scope.spawn(move || {
+                let (code, printed) =
+                    run_with_scripts(&LabRunner::new(), "mr/TestJobCount", coordinator, worker);
+                assert_eq!(code, Some(0), "{printed}");
+            });
+        }
+    });
 }

@@ -173,8 +173,12 @@ fn a_screen_shows_the_timeline_with_its_rpcs() {
 fn a_job_that_does_not_end_is_reported_with_its_processes_and_unanswered_calls() {
     let failure = run_with("TestWaitingWorker", "lock-held-for-ever")["failure"].to_string();
     let facts = [
-        "\"The job did not end. ",
-        "still running: coordinator, worker 1, worker 2",
+        "\"The coordinator is ",
+        "it has not answered worker ",
+        "The job did not end. ",
+        "still running: coordinator",
+        ", worker 1",
+        ", worker 2",
         " s: worker 1's call { finished: Map(0)",
     ];
     assert_contains_all(&failure, &facts);
