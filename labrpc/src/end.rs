@@ -33,7 +33,11 @@ pub(crate) enum Transport {
     /// The simulated network of another process, and this end's number there.
     Carrier(Arc<dyn Carrier>, u64),
     #[cfg(feature = "tcp")]
-    Real(crate::tcp::Transport),
+    Real {
+        transport: crate::tcp::Transport,
+        /// See [`End::lenient`].
+        is_lenient: bool,
+    },
 }
 
 /// Passes calls from a process that has no simulated network to the process that runs the network.
@@ -119,6 +123,17 @@ impl End {
         .right_future()
     }
 
+    /// Returns a clone of this end on which [`ClientEnd::strict`] has no effect. A server gives
+    /// such ends to the clerks inside it, so that a faulty peer cannot stop the server.
+    #[must_use]
+    pub fn lenient(&self) -> End {
+        #[cfg(feature = "tcp")]
+        if let Transport::Real { transport, .. } = &self.0 {
+            return End(Transport::Real { transport: transport.clone(), is_lenient: true });
+        }
+        self.clone()
+    }
+
     /// Returns a typed client end for one tarpc service.
     pub fn client<Req, Resp>(&self) -> ClientEnd<Req, Resp> {
         ClientEnd { end: self.clone(), is_attended: false, is_strict: false, types: PhantomData }
@@ -131,7 +146,7 @@ impl End {
             }
             Transport::Carrier(carrier, number) => carrier.server_name(*number),
             #[cfg(feature = "tcp")]
-            Transport::Real(transport) => transport.server_name(),
+            Transport::Real { transport, .. } => transport.server_name(),
         }
     }
 }
@@ -276,10 +291,10 @@ where
                 reply.await.ok()
             }
             #[cfg(feature = "tcp")]
-            Transport::Real(transport) => {
+            Transport::Real { transport, is_lenient } => {
                 drop(request);
                 let reply = transport.call(&service, context, bytes).await;
-                return crate::tcp::decode_reply(reply, self.is_strict);
+                return crate::tcp::decode_reply(reply, self.is_strict && !is_lenient);
             }
         };
         let reply = reply.ok_or_else(no_answer)?;

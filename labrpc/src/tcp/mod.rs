@@ -114,7 +114,8 @@ impl Transport {
         match self {
             Transport::Tcp(link) => link.call(service, request).await,
             Transport::Routed(route) => {
-                let end::Transport::Real(transport) = route().await.ok_or(CallFailure::NoReply)?.0
+                let end::Transport::Real { transport, .. } =
+                    route().await.ok_or(CallFailure::NoReply)?.0
                 else {
                     panic!("labrpc: a route must not lead to a simulated network")
                 };
@@ -138,7 +139,7 @@ impl Transport {
 
 impl From<Transport> for End {
     fn from(transport: Transport) -> End {
-        End(end::Transport::Real(transport))
+        End(end::Transport::Real { transport, is_lenient: false })
     }
 }
 
