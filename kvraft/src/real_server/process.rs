@@ -1,6 +1,6 @@
 //! Sets up a server process: its identity, its ports, the endpoints of its peers, and its storage.
 
-use std::{mem, net::SocketAddr, sync::Arc, time::Duration};
+use std::{io, mem, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use anyhow::Context;
 use labrpc::{
@@ -58,7 +58,7 @@ impl ServerProcess {
         let mut party =
             Party::new(&settings.cluster, &name(me)).map_err(|error| Usage(error.to_string()))?;
         if let Some(folder) = &settings.tls {
-            party = party.with_tls(Tls::load(folder).map_err(|error| Usage(error.to_string()))?);
+            party = party.with_tls(load_certificates(folder, &settings.peers[me])?);
         }
         let ends = settings.peers.iter().enumerate();
         let peers: Vec<End> = ends.map(|(id, address)| party.end_to(&name(id), address)).collect();
@@ -207,6 +207,23 @@ impl ServerProcess {
         tracing::info!("shutting down");
         Ok(())
     }
+}
+
+/// Loads the certificates of the server at `address`. Refuses a certificate that no client can
+/// accept, and warns of one that works only in some clusters, such as a group of one server.
+fn load_certificates(folder: &Path, address: &str) -> Result<Tls, Usage> {
+    let tls = Tls::load(folder).map_err(|error| Usage(error.to_string()))?;
+    match tls.check_as_server(address) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            return Err(Usage(error.to_string()));
+        }
+        Err(error) => tracing::warn!("others may be unable to call this server: {error}"),
+        Ok(()) => {}
+    }
+    if let Err(error) = tls.check_as_client() {
+        tracing::warn!("this server may be unable to call others: {error}");
+    }
+    Ok(tls)
 }
 
 /// Waits a limited time for the Redis commands in flight, and blocks new ones. Without this wait,

@@ -1,25 +1,21 @@
 //! Mutual TLS, in which both sides must present a certificate from the same certificate authority.
 
-use std::{
-    io,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+mod certificates;
+
+use std::{io, path::Path, sync::Arc};
 
 use tokio::time::timeout;
 use tokio_rustls::{
     TlsAcceptor, TlsConnector,
     rustls::{
-        ClientConfig, RootCertStore, ServerConfig,
-        crypto::ring,
-        pki_types::{
-            CertificateDer, InvalidDnsNameError, PrivateKeyDer, ServerName, pem::PemObject,
-        },
+        ClientConfig, ServerConfig,
+        pki_types::{InvalidDnsNameError, ServerName},
         server::WebPkiClientVerifier,
     },
 };
 
-use super::GREETING_MAX;
+use self::certificates::{Certificates, PURPOSE_REMEDY, provider};
+use super::{GREETING_MAX, connect_tcp};
 use crate::frames::Wire;
 
 /// The certificate of the authority that all sides trust.
@@ -34,6 +30,7 @@ pub const KEY_FILE: &str = "key.pem";
 pub struct Tls {
     acceptor: TlsAcceptor,
     connector: TlsConnector,
+    certificates: Arc<Certificates>,
 }
 
 impl std::fmt::Debug for Tls {
@@ -46,23 +43,12 @@ impl Tls {
     /// Reads [`AUTHORITY_FILE`], [`CERTIFICATE_FILE`] and [`KEY_FILE`] in `folder`.
     ///
     /// # Errors
-    /// Fails if a file cannot be read, in which case the error names it, or if the key does not
-    /// match the certificate.
+    /// Fails if a file cannot be read or used, or if the key does not match the certificate. The
+    /// error names the file and a remedy.
     pub fn load(folder: &Path) -> io::Result<Tls> {
-        let mut roots = RootCertStore::empty();
-        for certificate in read_certificates(&folder.join(AUTHORITY_FILE))? {
-            roots.add(certificate).map_err(io::Error::other)?;
-        }
-        let roots = Arc::new(roots);
-        let own = read_certificates(&folder.join(CERTIFICATE_FILE))?;
-        let key = folder.join(KEY_FILE);
-        let key = PrivateKeyDer::from_pem_file(&key)
-            .map_err(|error| unreadable_file_error(&key, &error))?;
-        #[expect(
-            deprecated,
-            reason = "the provider with post-quantum algorithms takes a minute to build"
-        )]
-        let provider = Arc::new(ring::default_provider());
+        let (certificates, key) = Certificates::load(folder)?;
+        let (roots, own) = (certificates.roots.clone(), certificates.chain.clone());
+        let provider = provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone());
         let server = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
@@ -76,7 +62,58 @@ impl Tls {
             .with_root_certificates(roots)
             .with_client_auth_cert(own, key)
             .map_err(io::Error::other)?;
-        Ok(Tls { acceptor: Arc::new(server).into(), connector: Arc::new(client).into() })
+        let (acceptor, connector) = (Arc::new(server).into(), Arc::new(client).into());
+        Ok(Tls { acceptor, connector, certificates: Arc::new(certificates) })
+    }
+
+    /// Checks that this process can call a server that trusts the same authorities.
+    ///
+    /// # Errors
+    /// The error names the file and a remedy. Its kind is `InvalidData` if no peer can accept the
+    /// certificate. Otherwise a peer with other authorities or another clock still might.
+    pub fn check_as_client(&self) -> io::Result<()> {
+        let Certificates { roots, chain, .. } = &*self.certificates;
+        self.certificates.explain("client", certificates::verify_client(roots, chain))
+    }
+
+    /// Checks that a client that trusts the same authorities can call this process at `address`.
+    ///
+    /// # Errors
+    /// As for [`Tls::check_as_client`]. A peer may also know this process under another name.
+    pub fn check_as_server(&self, address: &str) -> io::Result<()> {
+        let Certificates { roots, chain, .. } = &*self.certificates;
+        let name = certificate_host_name(address)
+            .map_err(|error| io::Error::other(format!("{address}: {error}")))?;
+        self.certificates.explain("server", certificates::verify_server(roots, chain, &name))
+    }
+
+    /// Checks a certificate in DER format, which the first authority in the PEM text `authority`
+    /// has just issued.
+    ///
+    /// # Errors
+    /// Returns the reason if the certificate does not verify, or the authority is not valid now.
+    pub fn check_issued(authority: &str, certificate: &[u8]) -> io::Result<()> {
+        certificates::verify_issued(authority, certificate).map_err(io::Error::other)
+    }
+
+    /// Returns an explanation if the server at `address` can be called, but has a certificate with
+    /// which it cannot call other servers.
+    ///
+    /// # Cancel safety
+    /// The future changes nothing, so it can be dropped at any time.
+    pub async fn why_server_cannot_call(&self, address: &str) -> Option<String> {
+        let (name, stream) =
+            (certificate_host_name(address).ok()?, connect_tcp(address).await.ok()?);
+        let stream =
+            timeout(GREETING_MAX, self.connector.connect(name, stream)).await.ok()?.ok()?;
+        let chain = stream.get_ref().1.peer_certificates()?;
+        let error = certificates::verify_client(&self.certificates.roots, chain).err()?;
+        certificates::is_wrong_purpose(&error).then(|| {
+            format!(
+                "{address} cannot call other servers, because the certificate in its \
+                 {CERTIFICATE_FILE} does not allow client authentication; {PURPOSE_REMEDY}"
+            )
+        })
     }
 
     /// Performs the server's side of the TLS handshake, with a timeout.
@@ -102,28 +139,16 @@ fn certificate_host_name(address: &str) -> Result<ServerName<'static>, InvalidDn
     host.to_owned().try_into()
 }
 
-/// Reads all certificates from a PEM file.
-fn read_certificates(path: &PathBuf) -> io::Result<Vec<CertificateDer<'static>>> {
-    let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    read.map_err(|error| unreadable_file_error(path, &error))
-}
-
-/// Returns the error for a file that cannot be read, with the file's path in the message.
-fn unreadable_file_error(path: &Path, error: &dyn std::fmt::Display) -> io::Error {
-    io::Error::other(format!("{}: {error}", path.display()))
-}
-
 #[cfg(test)]
 mod tests {
-    use tokio_rustls::rustls::server::ResolvesServerCertUsingSni;
+    use tokio_rustls::rustls::{RootCertStore, server::ResolvesServerCertUsingSni};
 
     use super::*;
 
     /// Both sides of the handshake must time out if the peer stays silent.
     #[tokio::test(start_paused = true)]
     async fn a_handshake_times_out() {
-        #[expect(deprecated, reason = "see Tls::load")]
-        let provider = Arc::new(ring::default_provider());
+        let provider = provider();
         let server = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .expect("the default versions are supported")
@@ -134,7 +159,10 @@ mod tests {
             .expect("the default versions are supported")
             .with_root_certificates(RootCertStore::empty())
             .with_no_client_auth();
-        let tls = Tls { acceptor: Arc::new(server).into(), connector: Arc::new(client).into() };
+        let roots = Arc::new(RootCertStore::empty());
+        let certificates = Arc::new(Certificates { roots, chain: Vec::new(), file: "".into() });
+        let (acceptor, connector) = (Arc::new(server).into(), Arc::new(client).into());
+        let tls = Tls { acceptor, connector, certificates };
         let [(_silent, called), (_mute, calling)] = [(); 2].map(|()| tokio::io::duplex(1 << 16));
         let both =
             async { tokio::join!(tls.accept(called), tls.connect("kv-0.example:7000", calling)) };

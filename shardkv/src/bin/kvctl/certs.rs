@@ -2,7 +2,7 @@
 
 use std::{
     fs,
-    io::{ErrorKind, Write},
+    io::{self, ErrorKind, Write},
     net::IpAddr,
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
@@ -11,7 +11,7 @@ use std::{
 use anyhow::Context;
 use clap::Args;
 use kvraft::real_server;
-use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE};
+use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Tls};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair,
     KeyUsagePurpose,
@@ -40,14 +40,18 @@ fn bare_host_name(host: &str) -> &str {
 
 pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()> {
     fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
-    let key_file = folder.join(AUTHORITY_KEY_FILE);
-    let key = match fs::read_to_string(&key_file) {
-        Ok(text) => KeyPair::from_pem(&text).with_context(|| key_file.display().to_string())?,
-        Err(error) if error.kind() == ErrorKind::NotFound => create_certificate_authority(folder)?,
-        Err(error) => return Err(error).with_context(|| key_file.display().to_string()),
-    };
-    let authority = fs::read_to_string(folder.join(AUTHORITY_FILE))?;
-    let issuer = Issuer::from_ca_cert_pem(&authority, key)?;
+    let key = read_or_create_authority_key(folder)?;
+    let authority_file = folder.join(AUTHORITY_FILE);
+    let authority = read_text(&authority_file).with_context(|| {
+        format!("{}: put the certificate for {AUTHORITY_KEY_FILE} here", authority_file.display())
+    })?;
+    let issuer = Issuer::from_ca_cert_pem(&authority, key).with_context(|| {
+        format!(
+            "{}: the file must begin with the authority's certificate in PEM format; convert one \
+             in DER format with `openssl x509 -inform DER -in FILE`",
+            authority_file.display()
+        )
+    })?;
     for host in hosts {
         let own_key = KeyPair::generate()?;
         let mut certificate = CertificateParams::new(vec![bare_host_name(host).to_owned()])?;
@@ -55,14 +59,48 @@ pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()>
         // Strict clients, such as Python 3.13, reject certificates without this extension.
         certificate.use_authority_key_identifier_extension = true;
         let certificate = certificate.signed_by(&own_key, &issuer)?;
+        Tls::check_issued(&authority, certificate.der()).map_err(|cause| {
+            anyhow::anyhow!(
+                "{}: a certificate from this authority would not verify ({cause}), so none was \
+                 written. The file must begin with a valid authority whose key is \
+                 {AUTHORITY_KEY_FILE}, and whose name repeats no attribute, as DC=com,DC=example \
+                 does. Otherwise issue the certificates with openssl, or create a new authority \
+                 in an empty folder",
+                authority_file.display()
+            )
+        })?;
         let own = folder.join(host);
-        fs::create_dir_all(&own)?;
-        fs::write(own.join(AUTHORITY_FILE), &authority)?;
-        fs::write(own.join(CERTIFICATE_FILE), certificate.pem())?;
-        write_secret(&own.join(KEY_FILE), &own_key.serialize_pem())?;
+        let write = || {
+            fs::create_dir_all(&own)?;
+            fs::write(own.join(AUTHORITY_FILE), &authority)?;
+            fs::write(own.join(CERTIFICATE_FILE), certificate.pem())?;
+            write_secret(&own.join(KEY_FILE), &own_key.serialize_pem())
+        };
+        write().with_context(|| own.display().to_string())?;
         println!("{}: pass this folder to --tls on {host}", own.display());
     }
     Ok(())
+}
+
+/// Returns the key of the authority in `folder`. Creates an authority if there is no key.
+fn read_or_create_authority_key(folder: &Path) -> anyhow::Result<KeyPair> {
+    let file = folder.join(AUTHORITY_KEY_FILE);
+    match read_text(&file) {
+        Ok(text) => KeyPair::from_pem(&text).with_context(|| {
+            format!(
+                "{}: the key must be an unencrypted RSA, P-256, P-384 or Ed25519 key in PKCS#8 \
+                 format; convert it with `openssl pkcs8 -topk8 -nocrypt -in FILE`",
+                file.display()
+            )
+        }),
+        Err(error) if error.kind() == ErrorKind::NotFound => create_certificate_authority(folder),
+        Err(error) => Err(error).with_context(|| file.display().to_string()),
+    }
+}
+
+/// Reads a file that should contain PEM text. Other contents are left for the parser to refuse.
+fn read_text(path: &Path) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
 }
 
 fn create_certificate_authority(folder: &Path) -> anyhow::Result<KeyPair> {

@@ -12,7 +12,7 @@ mod recover;
 mod status;
 mod waiting;
 
-use std::{path::PathBuf, process::ExitCode, time::Duration};
+use std::{io::ErrorKind, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{ArgMatches, Args, FromArgMatches, Parser, Subcommand, parser::ValueSource};
 use kvraft::real_server::{self, CLUSTER, Usage};
@@ -140,12 +140,20 @@ impl ConnectionArgs {
     /// Returns the identity with which `kvctl` connects: the cluster's name, and any certificates.
     fn client_identity(&self) -> anyhow::Result<Party> {
         let party = Party::new(&self.cluster, "kvctl").map_err(|error| Usage(error.to_string()))?;
-        Ok(match &self.tls {
-            Some(folder) => {
-                party.with_tls(Tls::load(folder).map_err(|error| Usage(error.to_string()))?)
-            }
+        Ok(match self.certificates()? {
+            Some(tls) => party.with_tls(tls),
             None => party,
         })
+    }
+
+    /// Loads the certificates, if any. Refuses a certificate that no server can accept.
+    fn certificates(&self) -> Result<Option<Tls>, Usage> {
+        let Some(folder) = &self.tls else { return Ok(None) };
+        let tls = Tls::load(folder).map_err(|error| Usage(error.to_string()))?;
+        match tls.check_as_client() {
+            Err(error) if error.kind() == ErrorKind::InvalidData => Err(Usage(error.to_string())),
+            _ => Ok(Some(tls)),
+        }
     }
 
     /// Returns the endpoints of the controller's servers.

@@ -69,6 +69,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
             connection.print_result(&lines, || text().collect::<Vec<_>>().join("\n"))?;
         }
         if !watch {
+            check_certificates(connection, &lines).await?;
             let mut servers = lines.iter().flat_map(|line| &line.status);
             if !servers.clone().any(|server| server.role == "leader") {
                 // If a server has lost data, report that, because it may be the reason why there is
@@ -140,6 +141,21 @@ async fn collect_status(
         line.waiting = waiting.iter().filter(|waiting| waiting.owner == owner).cloned().collect();
     }
     Ok((lines, waiting, advice))
+}
+
+/// Fails if a server waits for its peers in vain, because its certificate is only good for being
+/// called. Such a server would otherwise seem to have lost data.
+async fn check_certificates(
+    connection: &ConnectionArgs,
+    lines: &[ServerReport],
+) -> anyhow::Result<()> {
+    let Some(tls) = connection.certificates()? else { return Ok(()) };
+    let is_waiting = |server: &Status| !["leader", "follower"].contains(&&*server.role);
+    let waiting = lines.iter().filter(|line| line.status.as_ref().is_some_and(is_waiting));
+    let problems = join_all(waiting.map(|line| tls.why_server_cannot_call(&line.address))).await;
+    let problems: Vec<String> = problems.into_iter().flatten().collect();
+    anyhow::ensure!(problems.is_empty(), problems.join("\n"));
+    Ok(())
 }
 
 /// Returns a description of the problem if the server has lost data.
