@@ -69,20 +69,28 @@ impl Store for KvStore {
     }
 }
 
-/// The Redis front end of a server of Lab 3, for clients in the same process. Clones are handles to
-/// the same front end.
-#[derive(Clone)]
-pub struct KvFrontEnd(Arc<Dispatcher<StoreAdapter<KvStore>>>);
+/// The Redis front end of a server, for clients in the same process. Clones are handles to the same
+/// front end.
+pub struct KvFrontEnd<S: Store = KvStore>(Arc<Dispatcher<StoreAdapter<S>>>);
+
+impl<S: Store> Clone for KvFrontEnd<S> {
+    fn clone(&self) -> Self {
+        KvFrontEnd(self.0.clone())
+    }
+}
 
 impl KvFrontEnd {
-    /// Creates the front end. `persister` is this server's storage.
+    /// Creates the front end of a server of Lab 3. `persister` is this server's storage.
     pub fn new(store: KvStore, persister: Persister) -> KvFrontEnd {
-        let reporter = StatusReporter {
-            name: String::new(),
-            raft: store.raft.clone(),
-            persister,
-            redis: None,
-        };
+        let raft = store.raft.clone();
+        KvFrontEnd::with_store(store, raft, persister)
+    }
+}
+
+impl<S: Store> KvFrontEnd<S> {
+    /// Creates the front end of any store. `raft` and `persister` are those of the store's server.
+    pub fn with_store(store: S, raft: Raft, persister: Persister) -> Self {
+        let reporter = StatusReporter { name: String::new(), raft, persister, redis: None };
         let client_options = ClientOptions {
             redirect: false,
             write_timeout: Duration::from_millis(DEFAULT_WRITE_TIMEOUT_MS),

@@ -130,7 +130,7 @@ impl Directory {
     }
 
     /// Creates an empty cache of the endpoints that `connect` creates.
-    fn with(connect: MakeEnd) -> Self {
+    pub fn with(connect: MakeEnd) -> Self {
         Directory { connect, ends: Arc::default() }
     }
 

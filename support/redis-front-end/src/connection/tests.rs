@@ -25,6 +25,8 @@ struct SlowStore<const SHARDED: bool> {
     term: Option<Term>,
     /// Whether every command fails locally and has to be retried at another server.
     fails: bool,
+    /// The command, identified as in `done`, whose clerk skips the local attempt.
+    starts_elsewhere: Option<usize>,
     size_limit: Option<usize>,
     /// The successive results of `groups`. After the last one, there are no groups.
     groups: Arc<Mutex<VecDeque<Vec<Group>>>>,
@@ -44,7 +46,7 @@ impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
     }
 
     async fn submit_in_turn(
-        SlowStore { times, done, fails, .. }: &mut Self,
+        SlowStore { times, done, fails, starts_elsewhere, .. }: &mut Self,
         _: Batch,
         turn: impl Future<Output = ()> + Send,
     ) -> String {
@@ -53,9 +55,14 @@ impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
             let time = times.pop_front().expect("`times` has a duration for every command");
             (times.len(), time)
         };
-        tokio::time::sleep(time).await;
-        if *fails {
+        if *starts_elsewhere == Some(number) {
             turn.await;
+            tokio::time::sleep(time).await;
+        } else {
+            tokio::time::sleep(time).await;
+            if *fails {
+                turn.await;
+            }
         }
         done.lock().expect("not poisoned").push(number);
         "+".into()
@@ -159,6 +166,34 @@ async fn commands_keep_their_order_when_the_leader_changes() {
         4
     );
     assert_eq!(*store.done.lock().expect("not poisoned"), [2, 1, 0], "the commands were reordered");
+}
+
+/// The front end must notice a command that has not reached the log on its first poll.
+#[tokio::test(start_paused = true)]
+async fn nothing_overtakes_a_command_whose_clerk_starts_elsewhere() {
+    let times = Arc::new(Mutex::new([1, 1, 1].map(|seconds| seconds * SECOND).into()));
+    let store = SlowStore { times, term: Some(1), starts_elsewhere: Some(1), ..Default::default() };
+    pipeline_replies::<false>(store.clone(), &["APPEND k a", "APPEND k b", "APPEND k c"]).await;
+    assert_eq!(*store.done.lock().expect("not poisoned"), [2, 1, 0], "the commands were reordered");
+}
+
+/// The first write times out, and may still take effect until its no-op is executed a second later.
+/// The second write has failed locally, and its deadline passes while it waits for that no-op.
+#[tokio::test(start_paused = true)]
+async fn a_retry_waits_until_an_earlier_write_that_has_timed_out_is_settled() {
+    let times = [2 * WRITE_TIMEOUT, SECOND, SECOND, Duration::ZERO];
+    let times = Arc::new(Mutex::new(times.into()));
+    let store = SlowStore::<false> { times, term: Some(1), fails: true, ..SlowStore::default() };
+    let answers = pipeline_replies(store, &["APPEND k a", "APPEND k b"]).await;
+    assert!(answers[..2].iter().all(|answer| answer.starts_with("-UNCERTAIN ")), "{answers:?}");
+}
+
+/// Otherwise the second read could return an older value than the first.
+#[tokio::test(start_paused = true)]
+async fn reads_of_one_key_overlap_but_end_in_order() {
+    let start = Instant::now();
+    assert_eq!(completion_order(Some(1), &["GET k"; 3], &[3, 2, 1]).await, [0, 1, 2]);
+    assert_eq!(start.elapsed().as_secs(), 3);
 }
 
 /// A large command does not reach the log on its first poll, so a later command must wait for it.

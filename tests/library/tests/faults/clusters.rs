@@ -133,6 +133,16 @@ impl Wiring {
         }
     }
 
+    /// In every group, holds back the replies between the servers for this many milliseconds. The
+    /// heartbeats still arrive, so the leaders stay in office but commit nothing.
+    #[cfg(feature = "servers")]
+    pub(crate) async fn stall_ms(&self, milliseconds: u64) {
+        let links = || self.raft_links.lock().expect("no panic");
+        links().iter().for_each(|link| self.net.hold_replies(&link.name));
+        sleep_ms(milliseconds).await;
+        links().iter().for_each(|link| self.net.release(&link.name));
+    }
+
     pub(crate) fn make_end(&self) -> MakeEnd {
         let wiring = self.clone();
         Arc::new(move |server| wiring.end(server))

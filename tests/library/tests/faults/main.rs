@@ -5,11 +5,17 @@
 //! A seed determines the network and the faults, but not Raft's election timeouts. So every test
 //! asserts only what must hold in any run.
 
+#[cfg(feature = "servers")]
+mod bad_replies;
 mod cancellation;
 mod clusters;
 mod deadlines;
 #[cfg(feature = "servers")]
 mod over_tcp;
+#[cfg(feature = "servers")]
+mod pipelines;
+#[cfg(feature = "servers")]
+mod redis;
 mod rejoining;
 mod resending;
 #[cfg(feature = "servers")]
