@@ -105,18 +105,18 @@ impl KvClerk {
         self.retry_until_answered(&request).await
     }
 
-    /// Like [`KvClerk::submit_any_size`], but keeps pipelined commands in order. The future `turn`
-    /// completes when all earlier commands of the pipeline have completed. If the clerk's first
-    /// server, which is the local one, has answered last, a small command is sent there at once,
-    /// and waits for `turn` only if that attempt fails. Other commands always wait for `turn`.
+    /// Like [`KvClerk::submit_any_size`], but keeps pipelined commands in order. The clerk's first
+    /// server must be the local one, which believes that it leads. A small command is sent there at
+    /// once. If that attempt fails, or the command is large, it waits for `turn`, which completes
+    /// when all earlier commands of the pipeline have completed.
     pub(crate) async fn submit_in_turn(
         &mut self,
         command: Command,
         turn: impl Future<Output = ()>,
     ) -> String {
         let request = self.identity.request(command);
+        self.group.leader = 0;
         if !request.command.is_large()
-            && self.group.leader == 0
             && let Some(output) =
                 self.group.ask_leader(&|server| send_request_once::<Kv>(server, &request)).await
         {
@@ -238,7 +238,7 @@ mod tests {
 
     /// The Redis front end puts a deadline around each command, and then reuses the clerk.
     #[tokio::test(start_paused = true)]
-    async fn pipelined_commands_with_a_deadline_leave_a_silent_server() {
+    async fn forwarded_commands_with_a_deadline_leave_a_silent_server() {
         let net = Network::new(1, Latency::None);
         let ends = [0, 1].map(|server| {
             let service = Service::new("Rsm", move |_, _: Request<Command>| async move {
@@ -252,10 +252,14 @@ mod tests {
         let (mut clerk, mut answered) = (KvClerk::new(&ends), Vec::new());
         clerk.group.leader = 1;
         for _ in 0..4 {
-            let get = clerk.submit_in_turn(Command::Get { key: "k".into() }, async {});
+            let get = clerk.submit_any_size(Command::Get { key: "k".into() });
             answered.push(timeout(ANSWER_TIMEOUT / 2, get).await.is_ok());
         }
         assert_eq!(answered, [false, false, false, true]);
+        // On the leader, a clerk starts at the local server, whichever server it remembers.
+        clerk.group.leader = 1;
+        let get = clerk.submit_in_turn(Command::Get { key: "k".into() }, std::future::pending());
+        timeout(ANSWER_TIMEOUT / 2, get).await.expect("server 0 answers");
     }
 
     /// In Lab 4, the probe must go to the group that owns the key. It must also use another client

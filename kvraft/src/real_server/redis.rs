@@ -23,9 +23,8 @@ pub trait Store: Send + Sync + 'static {
     /// A client of the whole service.
     type Clerk: Send + 'static;
 
-    /// Whether a clerk sends each command to this server first, as long as no other server has ever
-    /// replied to that clerk. On the leader, the first poll of [`Store::submit`] then appends the
-    /// command to the log, so pipelined commands keep their order without waiting for each other.
+    /// Whether [`Store::submit_in_turn`] can append a command to this server's log in its first
+    /// poll, so that pipelined commands keep their order without waiting for each other.
     const ASKS_HERE_FIRST: bool;
 
     /// Whether different slots may belong to different groups. If so, all keys of a command must
@@ -38,15 +37,19 @@ pub trait Store: Send + Sync + 'static {
     /// Executes a command exactly once. Retries forever.
     fn submit(clerk: &mut Self::Clerk, command: Command) -> impl Future<Output = String> + Send;
 
-    /// Like [`Store::submit`], for a command in a pipeline. The future `turn` completes when all
-    /// earlier commands of the pipeline have completed. If [`Store::ASKS_HERE_FIRST`] is set, the
-    /// clerk must await `turn` before it tries another server, so that retries keep their order.
+    /// Like [`Store::submit`], for a command in a pipeline. It is called only on the leader, and
+    /// only if [`Store::ASKS_HERE_FIRST`] is set. Its first poll may hand the command to this
+    /// server. Before any other attempt it must await `turn`, which completes when all earlier
+    /// commands of the pipeline have completed.
     fn submit_in_turn(
         clerk: &mut Self::Clerk,
         command: Command,
-        _turn: impl Future<Output = ()> + Send,
+        turn: impl Future<Output = ()> + Send,
     ) -> impl Future<Output = String> + Send {
-        Self::submit(clerk, command)
+        async {
+            turn.await;
+            Self::submit(clerk, command).await
+        }
     }
 
     /// Converts a client's key, which belongs to `slot`, to the key that the service stores.

@@ -19,7 +19,7 @@ use tokio::{
 };
 
 use crate::{
-    Batch, Frame, Step, Store, Term, block_if_large, limits::PIPELINED_REPLY_BYTES_MAX,
+    Batch, Frame, Step, Store, block_if_large, limits::PIPELINED_REPLY_BYTES_MAX,
     retry_order::RetryOrder,
 };
 
@@ -36,9 +36,7 @@ const CONCURRENT_NO_OPS_MAX: usize = 16;
 
 /// The idle clerks, and the number of timed-out writes that may still be executed.
 pub(crate) struct ClerkPool<C> {
-    /// Idle clerks that have never had a reply from another server, and so try this server first.
-    local: Mutex<Vec<C>>,
-    remote: Mutex<Vec<C>>,
+    idle: Mutex<Vec<C>>,
     /// For each shard, the number of timed-out writes that may still be executed.
     unsettled: watch::Sender<BTreeMap<usize, usize>>,
     settling: Semaphore,
@@ -47,8 +45,7 @@ pub(crate) struct ClerkPool<C> {
 impl<C> Default for ClerkPool<C> {
     fn default() -> Self {
         ClerkPool {
-            local: Mutex::default(),
-            remote: Mutex::default(),
+            idle: Mutex::default(),
             unsettled: watch::Sender::default(),
             settling: Semaphore::new(CONCURRENT_NO_OPS_MAX),
         }
@@ -56,10 +53,8 @@ impl<C> Default for ClerkPool<C> {
 }
 
 impl<C: Send + 'static> ClerkPool<C> {
-    /// Locks and returns a list of idle clerks: the `local` list if `is_local`, or else `remote`.
-    fn lock_idle_clerks(&self, is_local: bool) -> std::sync::MutexGuard<'_, Vec<C>> {
-        let idle = if is_local { &self.local } else { &self.remote };
-        idle.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_idle_clerks(&self) -> std::sync::MutexGuard<'_, Vec<C>> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns true if no timed-out write can still be executed. In that case a new command does
@@ -68,9 +63,21 @@ impl<C: Send + 'static> ClerkPool<C> {
         self.unsettled.borrow().is_empty()
     }
 
-    /// Executes a batch on one shard, and returns the result of each step. If this server is that
-    /// shard's leader, `local` holds one of the batch's slots, the term, and the client's retry
-    /// order.
+    /// Waits until the client's earlier commands have completed, if there is a `retry_order`, and
+    /// then until no timed-out write on `shard` can still be executed. An earlier command that has
+    /// timed out counts as completed, but could otherwise take effect after this one.
+    async fn wait_for_turn(&self, shard: usize, retry_order: Option<&RetryOrder>) {
+        if let Some(retry_order) = retry_order {
+            retry_order.wait_for_turn().await;
+        }
+        let mut unsettled = self.unsettled.subscribe();
+        let settled = unsettled.wait_for(|shards| !shards.contains_key(&shard));
+        settled.await.expect("the pool has the sender");
+    }
+
+    /// Executes a batch on one shard, and returns the result of each step. With the client's
+    /// `retry_order`, the batch is first tried at this server, which leads that shard. Without it,
+    /// the client must have no other command in flight for the batch's slots.
     ///
     /// # Errors
     /// Returns the error reply for the client if the store refuses the shard, or the service does
@@ -78,7 +85,7 @@ impl<C: Send + 'static> ClerkPool<C> {
     pub(crate) async fn execute<S: Store<Clerk = C>>(
         self: &Arc<Self>,
         store: &S,
-        (shard, local): (usize, Option<(u16, Term, &RetryOrder)>),
+        (shard, retry_order): (usize, Option<&RetryOrder>),
         batch: Batch,
         deadline: Instant,
     ) -> Result<Vec<Frame>, Frame> {
@@ -87,26 +94,25 @@ impl<C: Send + 'static> ClerkPool<C> {
             Ok(Some(reason)) => return Err(Frame::Error(format!("CLUSTERDOWN {reason}"))),
             Err(_) => return Err(Frame::Error(NOT_EXECUTED_ERROR.into())),
         }
-        if !self.has_no_uncertain_writes() {
-            let mut unsettled = self.unsettled.subscribe();
-            let settled = unsettled.wait_for(|shards| !shards.contains_key(&shard));
-            if timeout_at(deadline, settled).await.is_err() {
-                return Err(Frame::Error(NOT_EXECUTED_ERROR.into()));
-            }
+        let turn = || self.wait_for_turn(shard, retry_order);
+        let is_unsettled = self.unsettled.borrow().contains_key(&shard);
+        if is_unsettled && timeout_at(deadline, turn()).await.is_err() {
+            return Err(Frame::Error(NOT_EXECUTED_ERROR.into()));
         }
-        let reused = self.lock_idle_clerks(local.is_some()).pop();
+        let reused = self.lock_idle_clerks().pop();
         let mut clerk = reused.unwrap_or_else(|| store.clerk());
         let is_read = batch.steps.iter().all(Step::is_read);
         let no_op = (!is_read).then(|| Batch::no_op(&batch.routing_key));
-        let turn = async {
-            if let Some((.., retry_order)) = local {
-                retry_order.wait_for_earlier_commands().await;
+        let submitted = match retry_order {
+            Some(retry_order) => {
+                retry_order.count_local_attempt();
+                timeout_at(deadline, S::submit_in_turn(&mut clerk, batch, turn())).await
             }
+            None => timeout_at(deadline, S::submit(&mut clerk, batch)).await,
         };
-        let Ok(output) = timeout_at(deadline, S::submit_in_turn(&mut clerk, batch, turn)).await
-        else {
+        let Ok(output) = submitted else {
             let Some(no_op) = no_op else {
-                self.lock_idle_clerks(false).push(clerk);
+                self.lock_idle_clerks().push(clerk);
                 return Err(Frame::Error(NOT_EXECUTED_ERROR.into()));
             };
             self.unsettled.send_modify(|shards| *shards.entry(shard).or_default() += 1);
@@ -119,13 +125,10 @@ impl<C: Send + 'static> ClerkPool<C> {
             let clerks = self.clone();
             tokio::spawn(async move {
                 S::submit(&mut clerk, no_op).await;
-                clerks.lock_idle_clerks(false).push(clerk);
+                clerks.lock_idle_clerks().push(clerk);
             });
         } else {
-            self.lock_idle_clerks(
-                local.is_some_and(|(slot, term, _)| store.leader_term(slot) == Some(term)),
-            )
-            .push(clerk);
+            self.lock_idle_clerks().push(clerk);
         }
         let mut rest = output.as_str();
         Ok(block_if_large(output.len(), || iter::from_fn(|| Frame::read(&mut rest)).collect()))
@@ -142,7 +145,7 @@ impl<C: Send + 'static> ClerkPool<C> {
         let turn = self.settling.acquire().await;
         S::submit(&mut clerk, no_op).await;
         drop(turn);
-        self.lock_idle_clerks(false).push(clerk);
+        self.lock_idle_clerks().push(clerk);
         self.unsettled.send_modify(|shards| {
             let count = shards.get_mut(&shard).expect("the write was counted");
             *count -= 1;
@@ -156,14 +159,14 @@ impl<C: Send + 'static> ClerkPool<C> {
 #[cfg(test)]
 mod tests {
     use std::{
-        sync::atomic::{AtomicI64, AtomicU64, Ordering},
+        sync::atomic::{AtomicI64, Ordering},
         time::Duration,
     };
 
     use tokio::sync::Notify;
 
     use super::*;
-    use crate::{Group, NodeStatus};
+    use crate::{Group, NodeStatus, Term};
 
     /// A store whose clerks reply with their own number. A batch for the key `wait` blocks until
     /// the test releases it.
@@ -173,7 +176,6 @@ mod tests {
         release: Arc<Notify>,
         /// The executed batches, each with the number of its clerk.
         executed: ExecutedBatches,
-        term: AtomicU64,
     }
 
     /// The batches that the test's store has executed, each with the number of the clerk that
@@ -203,7 +205,7 @@ mod tests {
         }
 
         fn leader_term(&self, _: u16) -> Option<Term> {
-            Some(self.term.load(Ordering::Relaxed))
+            None
         }
 
         async fn groups(&self) -> Vec<Group> {
@@ -222,7 +224,7 @@ mod tests {
     async fn execute(
         store: &StoreWithNumberedClerks,
         clerks: &Arc<ClerkPool<<StoreWithNumberedClerks as Store>::Clerk>>,
-        route: (usize, Option<(u16, Term, &RetryOrder)>),
+        route: (usize, Option<&RetryOrder>),
         batch: Batch,
     ) -> Result<i64, String> {
         let deadline = Instant::now() + Duration::from_secs(1);
@@ -263,37 +265,5 @@ mod tests {
         let read = Batch { routing_key: "wait".into(), steps: vec![Step::Get("wait".into())] };
         assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_EXECUTED_ERROR.into()));
         assert_eq!(execute(&store, &clerks, (0, None), batch_with_one_write("k")).await, Ok(0));
-    }
-
-    /// Pipelined commands keep their order only if their clerks try this server first, so a clerk
-    /// that may have found another leader must not be used for them.
-    #[tokio::test(start_paused = true)]
-    async fn a_clerk_that_may_know_another_leader_is_pooled_separately() {
-        let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
-        let retry_order = RetryOrder::default();
-        let execute_write = |term: Option<Term>| {
-            execute(
-                &store,
-                &clerks,
-                (0, term.map(|term| (0, term, &retry_order))),
-                batch_with_one_write("k"),
-            )
-        };
-        // The term has ended by the time the reply arrives.
-        store.term.store(2, Ordering::Relaxed);
-        assert_eq!(execute_write(Some(1)).await, Ok(0));
-        assert_eq!(
-            execute_write(Some(2)).await,
-            Ok(1),
-            "clerk 0 must not be used, because it may try another server first"
-        );
-        for _ in 0..2 {
-            assert_eq!(
-                execute_write(None).await,
-                Ok(0),
-                "a clerk must be reused, because its session is kept forever"
-            );
-        }
-        assert_eq!(execute_write(Some(2)).await, Ok(1));
     }
 }

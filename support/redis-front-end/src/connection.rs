@@ -6,10 +6,7 @@ mod tests;
 use std::{collections::HashMap, io, iter, mem, pin::Pin, sync::Arc, time::Duration};
 
 use bytes::{Bytes, BytesMut};
-use futures::{
-    future::{MaybeDone, maybe_done},
-    poll,
-};
+use futures::future::{MaybeDone, maybe_done};
 use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadHalf, WriteHalf, split},
     sync::RwLockReadGuard,
@@ -128,7 +125,6 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
         if is_alone || is_full || slots.iter().any(may_overtake) {
             self.send_all_replies(reader).await?;
         }
-        self.slots.extend(slots);
         if self.shutdown_lock.is_none() {
             self.shutdown_lock = Some(self.dispatcher.shutdown_lock.read().await);
         }
@@ -139,18 +135,28 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
                 self.writes_with_values += 1;
                 (maybe_done(future), None)
             }
-            Reply::Pipelined(future, retry) => (maybe_done(future), Some(retry)),
+            Reply::Pipelined(read, retry) if self.has_unfinished_commands_for(&slots) => {
+                let read: CommandFuture<'a> = Box::pin(self.retry_order.read_in_order(read));
+                (maybe_done(read), Some(retry))
+            }
+            Reply::Pipelined(read, retry) => (maybe_done(read), Some(retry)),
         };
-        // If this server is the leader, the first poll appends the command to the log.
+        // If this server is the leader, the first poll appends the command to the log. If that has
+        // not happened, for whatever reason, later commands for these slots must wait.
         let is_started = !is_alone && self.dispatcher.clerks.has_no_uncertain_writes();
-        if is_started {
-            _ = poll!(&mut reply);
-        }
+        let is_local = is_started && self.retry_order.start(&mut reply).await;
+        self.slots.extend(slots.into_iter().map(|(slot, key)| (slot, key.filter(|_| is_local))));
         self.replies.push((reply, version, retry));
         if !is_started {
             self.wait_for_replies(reader).await;
         }
         Ok(())
+    }
+
+    /// Returns whether an earlier command for one of these slots may still be running.
+    fn has_unfinished_commands_for(&self, slots: &[(u16, LocalOrderingKey)]) -> bool {
+        slots.iter().any(|(slot, _)| self.slots.contains_key(slot))
+            && self.replies.iter().any(|(reply, ..)| matches!(reply, MaybeDone::Future(_)))
     }
 
     /// Waits until all replies are ready, and keeps reading the client's input meanwhile.

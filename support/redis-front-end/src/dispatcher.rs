@@ -249,8 +249,8 @@ impl<S: Store> Dispatcher<S> {
             steps.insert(0, Step::Limits { is_pipelined });
         }
         let batch = Batch { routing_key, steps };
-        let appends_on_first_poll =
-            S::TRIES_LOCAL_FIRST && !seems_full && new_bytes < LARGE_DATA_THRESHOLD_BYTES;
+        let leader_term = leader_term.filter(|_| S::TRIES_LOCAL_FIRST);
+        let appends_on_first_poll = !seems_full && new_bytes < LARGE_DATA_THRESHOLD_BYTES;
         let local_order = leader_term.filter(|_| appends_on_first_poll).map(|term| (term, is_read));
         let reply = Reply::Pending(Box::pin(async move {
             if seems_full {
@@ -260,10 +260,10 @@ impl<S: Store> Dispatcher<S> {
                     None => return Frame::Error(NOT_EXECUTED_ERROR.into()),
                 }
             }
-            let local_order = leader_term.map(|term| (slot, term, retry_order));
+            let retry_order = leader_term.and(Some(retry_order));
             match self
                 .clerks
-                .execute(&self.store, (S::shard(slot), local_order), batch, deadline)
+                .execute(&self.store, (S::shard(slot), retry_order), batch, deadline)
                 .await
             {
                 Ok(answers) if answers.first().is_some_and(Frame::is_postponed) => {

@@ -32,8 +32,8 @@ impl Frame {
     pub const OK: Frame = Frame::Simple("OK");
 
     /// Returns the result of a batch that was not executed because its reply would exceed the limit
-    /// in its `Step::Limits`. The command is tried again after the earlier replies have been sent,
-    /// so this result never reaches a client.
+    /// in its `Step::Limits`, or of a read that may have overtaken another. The command is tried
+    /// again after the earlier replies have been sent, so this result never reaches a client.
     pub fn postponed() -> Frame {
         Frame::Error(POSTPONED_MARKER.into())
     }

@@ -14,9 +14,8 @@ pub trait Store: Send + Sync + 'static {
     /// A client of the whole service, which executes one batch at a time.
     type Clerk: Send + 'static;
 
-    /// Whether a clerk that has never had a reply from another server tries this server first. On
-    /// the leader, the first poll of [`Store::submit`] then appends the batch to the log, so
-    /// pipelined commands keep their order without waiting for each other.
+    /// Whether [`Store::submit_in_turn`] can append a batch to this server's log in its first poll,
+    /// so that pipelined commands keep their order without waiting for each other.
     const TRIES_LOCAL_FIRST: bool;
 
     /// Whether different slots may belong to different groups. If so, all keys of a command must
@@ -30,15 +29,19 @@ pub trait Store: Send + Sync + 'static {
     /// encoded by [`Frame::write`](crate::Frame::write).
     fn submit(clerk: &mut Self::Clerk, batch: Batch) -> impl Future<Output = String> + Send;
 
-    /// Like [`Store::submit`], for a command in a pipeline. The future `turn` completes once the
-    /// client's earlier commands have completed. If [`Store::TRIES_LOCAL_FIRST`] is set, the clerk
-    /// must wait for `turn` before it tries another server, so that retries keep their order.
+    /// Like [`Store::submit`], for a command in a pipeline. It is called only on the leader, and
+    /// only if [`Store::TRIES_LOCAL_FIRST`] is set. Its first poll may hand the batch to this
+    /// server. Before any other attempt it must await `turn`, which completes once the client's
+    /// earlier commands have completed.
     fn submit_in_turn(
         clerk: &mut Self::Clerk,
         batch: Batch,
-        _turn: impl Future<Output = ()> + Send,
+        turn: impl Future<Output = ()> + Send,
     ) -> impl Future<Output = String> + Send {
-        Self::submit(clerk, batch)
+        async {
+            turn.await;
+            Self::submit(clerk, batch).await
+        }
     }
 
     /// Converts a client's key, which belongs to `slot`, to the key that the service stores.
