@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use kvraft::{Rsm, kv, session::Request};
-use labrpc::Service;
+use labrpc::{End, Service};
 use raft::Raft;
 use tarpc::{context::Context, server::Serve as _};
 use tokio::sync::Notify;
@@ -46,6 +46,7 @@ impl ShardKvServer {
             catch_up_target: OnceLock::new(),
         });
         let server = ShardKvServer { shared };
+        let controller: Vec<End> = controller.iter().map(End::lenient).collect();
         let (shared, mut controller) =
             (server.shared.clone(), shardctrler::Clerk::new(&controller));
         server.spawn_until_killed(async move {

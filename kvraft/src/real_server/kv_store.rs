@@ -25,6 +25,7 @@ impl KvStore {
     /// Creates the store. `services` are the RPC services of this server, and `group` holds an
     /// endpoint for each server of its group.
     pub fn new(raft: Raft, services: &Arc<Server>, group: Vec<End>) -> KvStore {
+        let group = group.iter().map(End::lenient).collect();
         KvStore { raft, local: End::local(services.clone()), group, members: Members::default() }
     }
 }

@@ -105,10 +105,8 @@ impl Transport for ChunkedTransport {
         id: HandOver,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<Bytes> {
-        match destination.rsm.inspect(|group| group.transport.next_chunk(id)) {
-            Some(number) => source.ask_all(|server| pull_chunk(server, id, number)).await,
-            None => SingleMessageTransport::pull(destination, id, source).await,
-        }
+        let number = destination.rsm.inspect(|group| group.transport.next_chunk(id));
+        source.ask_all(|server| pull_chunk(server, id, number)).await
     }
 
     /// Adds the received data, and returns the shard if it is complete now. Ignores a chunk that is
@@ -207,12 +205,20 @@ impl ShardPieceService for ShardKvServer {
     }
 }
 
-/// Asks one server for a chunk.
+/// Asks one server for the chunk with this number, or else for the start of the shard. Data that
+/// cannot be decoded counts as a refusal, because in the log it would stop every server.
 async fn pull_chunk(
     server: ServerRpcClient,
     id: HandOver,
-    number: u64,
+    number: Option<u64>,
 ) -> Result<Option<Bytes>, RpcError> {
-    let client = ShardPieceServiceClient::from(rpc::untyped_endpoint(&server).client());
-    Ok(client.piece(context::current(), id, number).await?.ok())
+    let reply = match number {
+        Some(number) => {
+            let client = ShardPieceServiceClient::from(rpc::untyped_endpoint(&server).client());
+            client.piece(context::current(), id, number).await?
+        }
+        None => server.pull(context::current(), id).await?,
+    };
+    let warn = |error: &_| tracing::warn!("cannot decode the data of shard {}: {error}", id.shard);
+    Ok(reply.ok().filter(|contents| next_piece(contents).inspect_err(warn).is_ok()))
 }

@@ -2,11 +2,12 @@
 //! lab.
 //!
 //! This file maps Redis slots to shards, and addresses to endpoints. `chunks` moves large shards,
-//! `registration` registers a group with the controller, `routing` keeps calls inside this cluster,
-//! `transfers` lets an operator inspect and complete shard transfers, and `leftovers` deletes
-//! the copies of shards that no group will fetch.
+//! `controller` checks the controller's replies, `registration` registers a group with the
+//! controller, `routing` keeps calls inside this cluster, `transfers` lets an operator inspect and
+//! complete shard transfers, and `leftovers` deletes the copies of shards that no group will fetch.
 
 mod chunks;
+mod controller;
 mod leftovers;
 mod registration;
 mod routing;
@@ -161,6 +162,7 @@ impl ShardStore {
     /// Creates the store. It asks `controller` which group owns a key, and reaches that group
     /// through `directory`.
     pub fn new(server: ShardKvServer, directory: Directory, controller: Vec<End>) -> Self {
+        let controller: Vec<End> = controller.iter().map(controller::checked_controller).collect();
         ShardStore { server, directory, controller, members: Members::default(), router: None }
     }
 

@@ -18,6 +18,7 @@ use shardctrler::{Command, Gid, ShardCtrler};
 use tarpc::context;
 use tokio::sync::watch;
 
+use super::controller::checked_controller;
 use crate::{HandOver, ShardKvServer};
 
 /// One server's registration of its group with the controller.
@@ -39,7 +40,7 @@ impl Registration {
     pub fn guarded_controller(&self) -> Vec<End> {
         self.controller
             .iter()
-            .map(|server| self.guard_controller_endpoint(server.client()))
+            .map(|server| self.guard_controller_endpoint(checked_controller(server).client()))
             .collect()
     }
 

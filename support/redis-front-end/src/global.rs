@@ -184,7 +184,7 @@ impl<S: Store> Dispatcher<S> {
         let Some((number, routing_key)) = next_owned else { return Ok(scan_reply(0, Vec::new())) };
         let step = Step::Scan(if number == first { slot } else { 0 });
         let mut keys = match self.read_shard((number, routing_key), step, deadline).await? {
-            Frame::Array(keys) => keys,
+            Frame::Array(keys) if !keys.is_empty() => keys,
             error_reply => return Err(error_reply),
         };
         let next = match keys.remove(0) {
