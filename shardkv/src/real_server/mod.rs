@@ -26,7 +26,7 @@ use kvraft::{
 };
 use labrpc::{End, tcp::Party};
 use raft::Term;
-use shardctrler::{Config, N_SHARDS};
+use shardctrler::{Config, ConfigNum, N_SHARDS};
 
 pub use chunks::{
     Chunk, ChunkedTransport, ShardPieceEnd, ShardPieceService, ShardPieceServiceClient, next_piece,
@@ -44,6 +44,10 @@ pub use self::{Chunk as Piece, ChunkedTransport as Parts, stored_key as kept_key
 
 /// The number of Redis slots in each shard. The last shard has a few less.
 const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
+
+/// The reason why a command is refused before the first group has joined, or after the last has left.
+pub const NO_GROUP_MESSAGE: &str =
+    "the cluster has no group, so nothing was done. Add one with `kvctl join GROUP HOST:PORT,…`";
 
 /// Returns the key under which Lab 4 stores a client's `key`, which belongs to `slot`.
 ///
@@ -154,6 +158,8 @@ pub struct ShardStore {
     server: ShardKvServer,
     directory: Directory,
     controller: Vec<End>,
+    /// A clerk of the controller, and the newest configuration that it has fetched.
+    newest: tokio::sync::Mutex<(shardctrler::Clerk, Config)>,
     members: Members,
     router: Option<Router>,
 }
@@ -163,13 +169,31 @@ impl ShardStore {
     /// through `directory`.
     pub fn new(server: ShardKvServer, directory: Directory, controller: Vec<End>) -> Self {
         let controller: Vec<End> = controller.iter().map(controller::checked_controller).collect();
-        ShardStore { server, directory, controller, members: Members::default(), router: None }
+        let newest = (shardctrler::Clerk::new(&controller), Config::default()).into();
+        ShardStore {
+            server,
+            directory,
+            controller,
+            newest,
+            members: Members::default(),
+            router: None,
+        }
     }
 
     /// Makes the store refuse the keys of a group that `router` finds in another cluster.
     #[must_use]
     pub fn with_router(self, router: Router) -> Self {
         ShardStore { router: Some(router), ..self }
+    }
+
+    /// Returns whether the cluster has no group, given that this server's configuration `num` has
+    /// none. Asks the controller, because a group may have joined since.
+    async fn has_no_group(&self, num: ConfigNum) -> bool {
+        let (clerk, newest) = &mut *self.newest.lock().await;
+        if newest.num <= num || newest.groups.is_empty() {
+            *newest = clerk.newest().await;
+        }
+        newest.groups.is_empty()
     }
 
     /// Returns the latest configuration that this server has applied.
@@ -228,9 +252,13 @@ impl Store for ShardStore {
     }
 
     async fn refusal(&self, shard: usize) -> Option<String> {
-        let (gid, addresses) = self.server.rsm().inspect(|group| {
-            Some((group.config().shards[shard], group.config().servers_of(shard)?.to_vec()))
-        })?;
+        let (num, gid, addresses) = self.server.rsm().inspect(|group| {
+            let config = group.config();
+            (config.num, config.shards[shard], config.servers_of(shard).map(<[_]>::to_vec))
+        });
+        let Some(addresses) = addresses else {
+            return self.has_no_group(num).await.then(|| NO_GROUP_MESSAGE.into());
+        };
         self.router.as_ref()?.refusal(gid, &addresses).await
     }
 

@@ -21,9 +21,12 @@ pub fn slot(key: &str) -> u16 {
 pub(crate) async fn redirect_to_leader<S: Store>(store: &S, slot: u16, deadline: Instant) -> Frame {
     let has_slot = |group: &Group| group.slots.iter().any(|slots| slots.contains(&slot));
     let groups = groups_with_leaders(store, has_slot, deadline).await;
-    let leader =
-        groups.iter().find(|group| has_slot(group)).and_then(|group| redis_address(leader(group)?));
-    Frame::Error(match leader {
+    let Some(group) = groups.iter().find(|group| has_slot(group)) else {
+        let message = "CLUSTERDOWN this server knows no group that owns this key; the command was \
+                       not executed";
+        return Frame::Error(message.into());
+    };
+    Frame::Error(match leader(group).and_then(redis_address) {
         Some((host, port)) => format!("MOVED {slot} {host}:{port}"),
         None => {
             "CLUSTERDOWN the group of this key has no leader; the command was not executed".into()
@@ -91,14 +94,18 @@ pub(crate) fn cluster_shards_reply(groups: &[Group]) -> Frame {
     Frame::Array(groups.collect())
 }
 
-/// Answers `CLUSTER NODES` with one line per server. `own` is the name of this server.
-pub(crate) fn cluster_nodes_reply(groups: &[Group], own: &str) -> Frame {
+/// Answers `CLUSTER NODES` with one line per server. `own` is the status of this server. Clients
+/// require a line for it, so if its group is not in the cluster, it is a master without slots.
+pub(crate) fn cluster_nodes_reply(groups: &[Group], own: &NodeStatus) -> Frame {
+    let is_listed =
+        groups.iter().flat_map(|group| &group.servers).any(|server| server.name == own.name);
+    let alone = (!is_listed).then(|| Group { slots: Vec::new(), servers: vec![own.clone()] });
     let mut lines = String::new();
-    for group in groups {
+    for group in groups.iter().chain(&alone) {
         for server in &group.servers {
             let Some((host, port)) = redis_address(server) else { continue };
             let (name, term) = (&server.name, server.term);
-            let myself = if name == own { "myself," } else { "" };
+            let myself = if *name == own.name { "myself," } else { "" };
             let master = leader_or_previous_leader(group).map_or("-", |master| &master.name);
             let (role, master_name) =
                 if name == master { ("master", "-") } else { ("slave", master) };
@@ -225,7 +232,7 @@ mod tests {
         // During an election, the previous leader is reported as the master.
         let Frame::Bulk(answer) = cluster_nodes_reply(
             &[group([("b", "down"), ("a", "candidate"), ("c", "follower")])],
-            "a",
+            &server_status("a", "candidate"),
         ) else {
             panic!("expected a bulk string")
         };
@@ -241,7 +248,8 @@ mod tests {
             names.len() == 3 && names.is_sorted(),
             "clients treat the first server as the leader: {answer}"
         );
-        let Frame::Bulk(answer) = cluster_nodes_reply(&[group], "a") else {
+        let groups = [group];
+        let Frame::Bulk(answer) = cluster_nodes_reply(&groups, &groups[0].servers[0]) else {
             panic!("expected a bulk string")
         };
         let lines = [
@@ -250,5 +258,13 @@ mod tests {
             "c 10.0.0.7:6379@6379 slave b 0 0 3 disconnected",
         ];
         assert!(answer.lines().eq(lines), "{answer}");
+        // The group of this server has left.
+        assert_eq!(
+            cluster_nodes_reply(&groups, &server_status("d", "follower")),
+            Frame::Bulk(
+                answer.replace("myself,", "")
+                    + "d 10.0.0.7:6379@6379 myself,master - 0 0 3 connected\n"
+            )
+        );
     }
 }

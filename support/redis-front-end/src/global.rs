@@ -82,9 +82,7 @@ impl<S: Store> Dispatcher<S> {
         match subcommand {
             "info" => cluster::cluster_info_reply(&self.store.groups().await),
             "myid" => Frame::bulk(self.store.status().await.name),
-            "nodes" => {
-                cluster::cluster_nodes_reply(&groups().await, &self.store.status().await.name)
-            }
+            "nodes" => cluster::cluster_nodes_reply(&groups().await, &self.store.status().await),
             "shards" => cluster::cluster_shards_reply(&groups().await),
             "slots" => cluster::cluster_slots_reply(&groups().await),
             _ => Frame::Error(

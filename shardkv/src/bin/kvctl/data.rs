@@ -14,7 +14,7 @@ use kvraft::{
 use serde_json::json;
 use shardkv::{
     key2shard,
-    real_server::{AnyClerk, stored_key},
+    real_server::{AnyClerk, NO_GROUP_MESSAGE, stored_key},
 };
 
 use crate::ConnectionArgs;
@@ -60,12 +60,14 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
 }
 
 /// Creates a clerk of Lab 4 if `--controller` was given, and otherwise a clerk of Lab 3. Fails if
-/// the addresses of the group that owns `key` lead to another cluster.
+/// all groups have left, or the addresses of the group that owns `key` lead to another cluster.
 async fn create_clerk(connection: &ConnectionArgs, key: &str) -> anyhow::Result<AnyClerk> {
     let party = connection.client_identity()?;
     if !connection.controller.is_empty() {
         let (router, controller) = (connection.router()?, connection.controller_endpoints()?);
         let config = shardctrler::Clerk::new(&controller).newest().await;
+        // A cluster that is just starting may get its first group before the time limit.
+        anyhow::ensure!(config.num == 0 || !config.groups.is_empty(), NO_GROUP_MESSAGE);
         let shard = key2shard(&stored_key(key, slot(key)));
         let addresses = config.servers_of(shard).unwrap_or_default();
         if let Some(reason) = router.refusal(config.shards[shard], addresses).await {

@@ -11,6 +11,8 @@ mod cancellation;
 mod clusters;
 mod deadlines;
 #[cfg(feature = "servers")]
+mod no_group;
+#[cfg(feature = "servers")]
 mod over_tcp;
 #[cfg(feature = "servers")]
 mod pipelines;
