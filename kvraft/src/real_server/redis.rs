@@ -46,7 +46,7 @@ pub trait Store: Send + Sync + 'static {
         command: Command,
         turn: impl Future<Output = ()> + Send,
     ) -> impl Future<Output = String> + Send {
-        async {
+        async move {
             turn.await;
             Self::submit(clerk, command).await
         }

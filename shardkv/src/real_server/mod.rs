@@ -45,7 +45,7 @@ pub use self::{Chunk as Piece, ChunkedTransport as Parts, stored_key as kept_key
 /// The number of Redis slots in each shard. The last shard has a few less.
 const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
 
-/// The reason why a command is refused before the first group has joined, or after the last has left.
+/// Why a command is refused before the first group has joined, or after the last has left.
 pub const NO_GROUP_MESSAGE: &str =
     "the cluster has no group, so nothing was done. Add one with `kvctl join GROUP HOST:PORT,…`";
 

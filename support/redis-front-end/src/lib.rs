@@ -13,7 +13,7 @@
 //! | `command`, `command_table` | [`parse`] the arguments into a [`Command`] |
 //! | `client` | tracks the connection's state, and queues the commands of a transaction |
 //! | `dispatcher` | routes the command, and sets its deadline |
-//! | `clerk_pool`, `retry_order` | submit it to the store, handle timeouts, and keep retries in order |
+//! | `clerk_pool`, `retry_order` | submit it to the store, and handle timeouts and retries |
 //! | `frame`, `encode` | represent and encode the reply |
 //!
 //! `global` executes the commands that name no key, such as `SCAN` and `INFO`, and `cluster`

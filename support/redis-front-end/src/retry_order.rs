@@ -58,9 +58,9 @@ impl RetryOrder {
     }
 
     /// Runs a read while earlier reads of its slot are in flight. No log orders them, because a
-    /// leader may answer a read from its state when the read is polled. So this read starts at once,
-    /// but is not polled again until the earlier commands have completed. It is postponed if it may
-    /// nevertheless have seen an older state than one of them.
+    /// leader may answer a read from its state when the read is polled. So this read starts at
+    /// once, but is not polled again until the earlier commands have completed. It is postponed if
+    /// it may nevertheless have seen an older state than one of them.
     pub(crate) async fn read_in_order(&self, mut read: CommandFuture<'_>) -> Frame {
         let turns = self.turns.load(Ordering::Relaxed);
         let (answer, may_be_older) = match poll!(&mut read) {

@@ -38,7 +38,7 @@ pub trait Store: Send + Sync + 'static {
         batch: Batch,
         turn: impl Future<Output = ()> + Send,
     ) -> impl Future<Output = String> + Send {
-        async {
+        async move {
             turn.await;
             Self::submit(clerk, batch).await
         }
