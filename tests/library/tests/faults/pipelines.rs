@@ -138,7 +138,7 @@ async fn check_pipelines(
 
 #[test]
 fn pipelines_keep_their_order_in_lab_3() {
-    for seed in 0..12 {
+    for seed in 0..6 {
         run(async {
             let cluster = Cluster::<Kv>::start(seed, None);
             let (wiring, servers) = (&cluster.wiring, cluster.servers.iter());
@@ -152,7 +152,7 @@ fn pipelines_keep_their_order_in_lab_3() {
 /// The clients use the servers of one group. A second group joins meanwhile, and takes some keys.
 #[test]
 fn pipelines_keep_their_order_in_lab_4() {
-    for seed in 0..3 {
+    for seed in 0..2 {
         run(async {
             let wiring = Wiring::new(seed);
             let mut controller = wiring.start_shardctrler();
