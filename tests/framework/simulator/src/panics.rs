@@ -44,7 +44,9 @@ pub(crate) fn install_hook(sim: &Sim) {
         // panic only once.
         let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
         if !is_echo {
-            eprintln!("{PANIC_PREFIX}{file}:{line}: {message}");
+            // Write the line at once, because the run may end while another thread panics too.
+            let text = format!("{PANIC_PREFIX}{file}:{line}: {message}\n");
+            eprint!("{text}");
             places::full_backtrace_if_requested()
                 .into_iter()
                 .for_each(|stack| eprintln!("stack of that panic:\n{stack}"));

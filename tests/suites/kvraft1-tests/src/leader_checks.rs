@@ -122,7 +122,7 @@ impl<S: Server> Group<S> {
             let leader = wait_for_leader(sim, self).await;
             self.tester.expect_return("A Put", client.put("k", "value", is_last.into())).await.ok();
             if self.cluster.leader() != Some(leader) {
-                sim.skip("the leader was replaced during the call");
+                sim.skip("the leader stopped leading during the call");
             }
             let found = reported(&client.clerk);
             let name = found.map_or("no server".into(), |server| format!("server {server}"));

@@ -73,7 +73,7 @@ async fn preempted_submit_4a(sim: Sim) {
         });
         let has_returned = timeout(RETURN_TIME_LIMIT, call).await.is_ok();
         if server.term() != term {
-            sim.skip("the leader was replaced, so Raft may have dropped the command");
+            sim.skip("the leader stopped leading, so Raft may have dropped the command");
         }
         let _judging = sim.judge_rule();
         sim.check_with_symptom(

@@ -63,7 +63,7 @@ async fn first_command_4a(sim: Sim) {
             let _judging = counters.tester.judge_rule_if(is_committed);
             let Err(found) = result else { continue };
             if found < value && server.term() != term {
-                sim.skip("the leader was replaced, so Raft may have dropped the command");
+                sim.skip("the leader stopped leading, so Raft may have dropped the command");
             }
             sim.fail(format!(
                 "Increment number {value} was submitted to the leader, server {leader}. The \
@@ -101,7 +101,7 @@ async fn outputs_4a(sim: Sim) {
     let outputs =
         counters.tester.judge_return(&format!("{story} One call"), calls, is_applied).await;
     if server.term() != term {
-        sim.skip("the leader was replaced, so submit was allowed to fail");
+        sim.skip("the leader stopped leading, so submit was allowed to fail");
     }
     let _judging = sim.judge_rule();
     let Some(mut values) = outputs.into_iter().map(Option::flatten).collect::<Option<Vec<_>>>()
@@ -338,7 +338,7 @@ async fn check_calls_to_leader(KvCluster { tester, group }: &KvCluster) {
     tokio::select! {
         biased;
         Some(()) = poll(|| (group.cluster.leader() != Some(leader)).then_some(())) => {
-            tester.sim().skip("the leader was replaced without any fault");
+            tester.sim().skip("the leader stopped leading without any fault");
         }
         () = calls => {}
     }
