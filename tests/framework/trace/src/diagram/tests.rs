@@ -207,3 +207,24 @@ fn text_cannot_escape_the_script_element() {
         "the marker stays in the server's name, its group and the event's name"
     );
 }
+
+/// `-1 as u64` is an ordinary slip. The test tries it, and 0, in each number that the checks use.
+#[test]
+fn the_largest_and_the_smallest_index_can_be_drawn() {
+    let most = u64::MAX;
+    let event = |server: &str, topic: &str, name: &str, log: String| {
+        json!({
+            "server": server, "topic": topic, "event": name, "term": 1, "commit": most,
+            "last_log_index": most, "log": log
+        })
+    };
+    for events in [
+        vec![event("0", "LEADER", "elected", String::new())],
+        vec![event("0", "COMMIT", "by leader", format!("{most}:1")); 2],
+        ["1", "2"].map(|server| event(server, "LOG", "", format!("0:{server} 0:3"))).into(),
+    ] {
+        let trace = trace_from_lines(&events.iter().map(Value::to_string).collect::<Vec<_>>());
+        let times = &page_data_of_trace(&trace)["events"]["t"];
+        assert_eq!(times.as_array().map(Vec::len), Some(events.len()), "{events:?}");
+    }
+}

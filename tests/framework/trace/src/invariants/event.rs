@@ -102,12 +102,9 @@ impl<'a> ReportedState<'a> {
     pub(super) fn log_tail_from(&self, first: u64) -> impl Iterator<Item = (u64, u64)> + 'a {
         let last =
             self.log.rsplit(' ').next().and_then(parse_log_entry).map_or(0, |(index, _)| index);
-        let start = match (last + 1).saturating_sub(first) {
-            0 => self.log.len(),
-            count => {
-                self.log.rmatch_indices(' ').nth(count as usize - 1).map_or(0, |(at, _)| at + 1)
-            }
-        };
+        let start = last.checked_sub(first).map_or(self.log.len(), |later| {
+            self.log.rmatch_indices(' ').nth(later as usize).map_or(0, |(at, _)| at + 1)
+        });
         self.log[start..].split(' ').filter_map(parse_log_entry)
     }
 

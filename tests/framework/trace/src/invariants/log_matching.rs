@@ -59,7 +59,9 @@ impl LogMatchingCheck {
         if known == before {
             return None;
         }
-        let (server, first, previous) = (state.server, state.peer_name(first.place), index - 1);
+        let (server, first) = (state.server, state.peer_name(first.place));
+        // No entry precedes index 0.
+        let previous = index.checked_sub(1)?;
         violation!(
             "servers {server} and {first} both have entry {index} of term {term}, but entry {previous} before it is of term {before} \
              on server {server}, and of term {known} on server {first}"

@@ -39,8 +39,9 @@ impl StateMachineSafety {
             return None;
         }
         let before = self.compared.insert(state.who.server, state.commit).unwrap_or(0);
-        let mut committed =
-            state.log_tail_from(before + 1).take_while(|(index, _)| *index <= state.commit);
+        let mut committed = state
+            .log_tail_from(before.saturating_add(1))
+            .take_while(|(index, _)| *index <= state.commit);
         committed.find_map(|(index, term)| self.record_and_check_commit(state, index, term))
     }
 
@@ -76,7 +77,7 @@ impl StateMachineSafety {
         last_index: u64,
         term: u64,
     ) -> Option<u64> {
-        let range = (who.group, last_index + 1)..=(who.group, u64::MAX);
+        let range = (who.group, last_index.checked_add(1)?)..=(who.group, u64::MAX);
         let found = self.entries.range(range).find(|(_, entry)| entry.in_term < term);
         found.map(|((_, index), _)| *index)
     }

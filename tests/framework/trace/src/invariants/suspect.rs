@@ -53,7 +53,7 @@ pub fn move_finding_to_cause(trace: &Trace, found: BadEvent) -> BadEvent {
             .unwrap_or(first);
         let seconds: f64 = cause.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
         // The time is rounded to milliseconds.
-        let micros = (seconds * 1e6) as u64 + 500;
+        let micros = ((seconds * 1e6) as u64).saturating_add(500);
         let server = cause.strip_prefix("server ")?.split(' ').next()?;
         let event = trace
             .events
