@@ -1,6 +1,6 @@
 //! Reads a sequence of EDN values, and converts each to JSON.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, anyhow, bail};
 use clojure_reader::{
@@ -66,8 +66,11 @@ pub(crate) fn for_each_value(
         let (value, unread) = edn::read(window).map_err(|error| {
             anyhow!(describe_syntax_error(&error, line, window.len() < rest.len()))
         })?;
-        each(line, to_json(&value, 0).with_context(|| format!("line {line}"))?)?;
-        rest = &rest[window.len() - unread.len()..];
+        let (event, later) = rest.split_at(window.len() - unread.len());
+        let value = if event.contains("#:") { expand_namespaces(&value, 0) } else { Ok(value) };
+        let json = value.and_then(|value| to_json(&value, 0));
+        each(line, json.with_context(|| format!("line {line}"))?)?;
+        rest = later;
     }
 }
 
@@ -89,12 +92,60 @@ fn describe_syntax_error(error: &Error, line: usize, is_window_full: bool) -> St
     format!("line {}: {problem} in EDN", line + error.line.unwrap_or(1) - 1)
 }
 
-/// Converts a value as JSON exports of Jepsen histories do: keywords and symbols become strings,
-/// lists and sets become arrays, and tags are dropped.
-fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
+fn check_depth(depth: usize) -> Result<()> {
     if depth > DEPTH_MAX {
         bail!("a value is nested more than {DEPTH_MAX} levels deep");
     }
+    Ok(())
+}
+
+/// Rewrites each `#:a{:k 1}` in `value` as `{:a/k 1}`. The parser takes the namespace for a tag.
+fn expand_namespaces<'a>(value: &Edn<'a>, depth: usize) -> Result<Edn<'a>> {
+    check_depth(depth)?;
+    let expand = |value: &Edn<'a>| expand_namespaces(value, depth + 1);
+    let expand_map = |entries: &BTreeMap<Edn<'a>, Edn<'a>>, namespace: Option<&str>| {
+        let mut expanded = BTreeMap::new();
+        for (key, value) in entries {
+            let key = match (key, namespace) {
+                (Edn::Key(name), Some(namespace)) => Edn::Key(qualify(name, namespace).into()),
+                (Edn::Symbol(name), Some(namespace)) => {
+                    Edn::Symbol(qualify(name, namespace).into())
+                }
+                _ => expand(key)?,
+            };
+            if expanded.insert(key, expand(value)?).is_some() {
+                bail!("duplicate key in EDN");
+            }
+        }
+        Ok(Edn::Map(expanded))
+    };
+    Ok(match value {
+        Edn::Vector(items) => Edn::Vector(items.iter().map(expand).collect::<Result<_>>()?),
+        Edn::List(items) => Edn::List(items.iter().map(expand).collect::<Result<_>>()?),
+        Edn::Set(items) => Edn::Set(items.iter().map(expand).collect::<Result<_>>()?),
+        Edn::Map(entries) => expand_map(entries, None)?,
+        Edn::Tagged(tag, value) => match (tag.strip_prefix(':'), &**value) {
+            (namespace @ Some(_), Edn::Map(entries)) => expand_map(entries, namespace)?,
+            _ => Edn::Tagged(tag.clone(), Box::new(expand(value)?)),
+        },
+        scalar => scalar.clone(),
+    })
+}
+
+/// Returns the full name of a key in a map with a namespace. A key keeps its own namespace, except
+/// that `_` stands for none.
+fn qualify(name: &str, namespace: &str) -> String {
+    match name.split_once('/') {
+        Some(("_", name)) => name.to_owned(),
+        Some(_) if name != "/" => name.to_owned(),
+        _ => format!("{namespace}/{name}"),
+    }
+}
+
+/// Converts a value as JSON exports of Jepsen histories do: keywords and symbols become strings,
+/// lists and sets become arrays, and tags are dropped.
+fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
+    check_depth(depth)?;
     let convert = |value| to_json(value, depth + 1);
     let number = |text: String| Number::read(&text).map(Json::Number);
     Ok(match value {

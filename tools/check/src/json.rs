@@ -158,7 +158,7 @@ impl fmt::Display for Number {
         if *is_negative {
             f.write_str("-")?;
         }
-        let whole = digits.len() as i64 + exponent;
+        let whole = exponent.saturating_add(digits.len() as i64);
         match exponent {
             _ if digits.is_empty() => f.write_str("0"),
             0..=ZEROS_WITHOUT_EXPONENT_MAX => write!(f, "{digits}{:0<1$}", "", *exponent as usize),
@@ -238,6 +238,9 @@ mod tests {
                 one == other,
                 "{first} and {second}"
             );
+        }
+        for same in ["1e9223372036854775807", "1e-9223372036854775808"] {
+            assert_eq!(read(same).expect("a value").to_string(), same);
         }
         for same in ["0", "-12.5", "0.001", "1e31", "1200", r#"{"a":[null,true,"é\n"]}"#] {
             assert_eq!(read(same).expect("a value").to_string(), same);

@@ -409,3 +409,19 @@ fn outcomes_are_counted_and_a_history_without_a_success_gets_a_warning() {
     let refused = r#"{"client":1,"op":"put","value":"a","version":1,"result":"ErrNoKey","call":1,"return":2}"#;
     assert_check_result(refused, &["--model=versioned"], 0, &["0 succeeded, 1 failed"]);
 }
+
+#[test]
+fn the_namespace_of_a_map_belongs_to_its_keys() {
+    for (written, read, code) in [
+        ("#:a{:k 1}", "#:b{:k 1}", 1),
+        ("#:a{:k 1}", "{:k 1}", 1),
+        ("#:a{:k {:j 1}, s 2, :b/k 3, :_/k 4, 5 6}", "{:a/k {:j 1}, a/s 2, :b/k 3, :k 4, 5 6}", 0),
+        ("#{#:a{:k 1} {:b/k 1}}", "#{{:a/k 1} #:b{:k 1}}", 0),
+        ("#:a{:k 1, :a/k 2}", "1", 2),
+    ] {
+        let events = format!(
+            "0 invoke write {written} | 0 ok write {written} | 0 invoke read nil | 0 ok read {read}"
+        );
+        assert_check_result(expand_to_edn(&events), &[], code, &[]);
+    }
+}
