@@ -256,9 +256,29 @@ impl ClassList {
 }
 
 impl CsvRow {
-    /// Returns the row's line number, starting at 1. Some programs end lines with CR alone.
+    /// Returns the row's line number, starting at 1.
     pub(super) fn line_number(&self, text: &str) -> usize {
-        text[..self.span.start].replace("\r\n", "\n").matches(LINE_ENDS).count() + 1
+        line_number_at(text, self.span.start)
+    }
+
+    /// Returns the offset in `text` of a quotation mark that opens a cell and is not closed. The CSV
+    /// reader ends such a cell at the next quotation mark of a later row, or at the end of the text.
+    fn find_unclosed_quote(&self, text: &str, separator: char) -> Option<usize> {
+        let mut rest = &text[self.span.clone()];
+        loop {
+            let start = self.span.end - rest.len();
+            // A doubled quotation mark reads like two quoted pieces.
+            while let Some(quoted) = rest.strip_prefix('"') {
+                let Some((_, after)) = quoted.split_once('"') else { return Some(start) };
+                rest = after;
+            }
+            let has_line_end = text[start..self.span.end - rest.len()].contains(LINE_ENDS);
+            let (unquoted, next) = rest.split_once(separator).unwrap_or((rest, ""));
+            if has_line_end && !unquoted.trim().is_empty() {
+                return Some(start);
+            }
+            rest = Some(next).filter(|next| !next.is_empty())?;
+        }
     }
 
     fn unescaped_cells(&self) -> impl Iterator<Item = &str> {
@@ -285,6 +305,11 @@ impl CsvRow {
             .map(normalize_heading)
             .any(|head| names.clone().any(|name| *name == head))
     }
+}
+
+/// Returns the number of the line that contains a byte. Some programs end lines with CR alone.
+fn line_number_at(text: &str, offset: usize) -> usize {
+    text[..offset].replace("\r\n", "\n").matches(LINE_ENDS).count() + 1
 }
 
 /// Returns a cell's value. Some programs escape text that looks like a number or a formula as
@@ -356,6 +381,11 @@ pub(super) fn parse(text: &str, is_assignment: IsAssignment<'_>) -> Result<Class
             rows.get(*title_rows).map_or(0, CsvRow::count_known_headings)
         })
         .unwrap_or_default();
+    if let Some(offset) =
+        rows.iter().find_map(|row| row.find_unclosed_quote(text, separator.into()))
+    {
+        bail!("line {}: a quotation mark is not closed", line_number_at(text, offset));
+    }
     rows.drain(..title_rows);
     let at = |row: &CsvRow, why: anyhow::Error| anyhow!("line {}: {why}", row.line_number(text));
     let first = rows.first().context("the list is empty")?;
@@ -706,6 +736,10 @@ mod tests {
             ("name,points\nada,30\n", "line 2: points that are corrected by hand need a reason"),
             ("name,points,reason\nada,many,why\n", "line 2: points: many is not a number"),
             ("Title\nname,late\nada,x\n", "line 3: late days: x is not a number"),
+            ("name,number\n\"Ada,1\nEve,2\n", "line 2: a quotation mark is not closed"),
+            ("name;number\n\"Ada;1\n\"Eve\";2\n", "line 2: a quotation mark is not closed"),
+            ("name,number\n\"A\n\"\"B\"\"\",\"1", "line 3: a quotation mark is not closed"),
+            ("\"Title\nname\nada\n", "line 1: a quotation mark is not closed"),
             ("name,late\n,3\n", "line 2: this row has no name, number or e-mail address"),
         ] {
             let why = read_class_list_from_bytes(list.as_bytes()).expect_err(list).to_string();
