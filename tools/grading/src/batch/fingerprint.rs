@@ -2,8 +2,8 @@
 //! graded.
 
 use std::{
-    fs,
-    io::{self, ErrorKind},
+    fs::{self, File},
+    io::{self, BufRead, BufReader, ErrorKind},
     path::{Path, PathBuf},
 };
 
@@ -35,7 +35,7 @@ pub(super) fn hash_grading_inputs(batch: &Batch, submission: &Submission) -> io:
     for file in files {
         let name = file.strip_prefix(&submission.place).unwrap_or(&file);
         hash_with_length_prefix(&mut hash, name.as_os_str().as_encoded_bytes());
-        hash_with_length_prefix(&mut hash, &read_if_allowed(&file)?);
+        hash_file(&mut hash, &file)?;
     }
     Ok(hex(&hash.finalize()))
 }
@@ -47,12 +47,24 @@ fn hash_with_length_prefix(hash: &mut Sha256, piece: &[u8]) {
     hash.update(piece);
 }
 
-/// Reads a file. A file without read permission counts as empty, because it is not graded either.
-fn read_if_allowed(file: &Path) -> io::Result<Vec<u8>> {
-    match fs::read(file) {
-        Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(Vec::new()),
-        bytes => bytes,
+/// Hashes a file like [`hash_with_length_prefix`], without loading it, because it may have any
+/// size. A file without read permission counts as empty, because it is not graded either.
+fn hash_file(hash: &mut Sha256, path: &Path) -> io::Result<()> {
+    let file = match File::open(path) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            hash_with_length_prefix(hash, &[]);
+            return Ok(());
+        }
+        file => file?,
+    };
+    hash.update(file.metadata()?.len().to_le_bytes());
+    let mut reader = BufReader::new(file);
+    while let piece @ [_, ..] = reader.fill_buf()? {
+        let length = piece.len();
+        hash.update(piece);
+        reader.consume(length);
     }
+    Ok(())
 }
 
 /// Returns whether a file is a source file, a manifest, or an archive that may contain them.
