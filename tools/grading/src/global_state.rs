@@ -6,7 +6,10 @@
 //! A submission with such a place therefore gets one process per server in all runs. For an honest
 //! solution, that only costs time.
 
-use super::{submission::Files, tokens};
+use super::{
+    submission::Files,
+    tokens::{Token, tokenize},
+};
 
 /// The keywords that declare global variables.
 const GLOBAL_VARIABLE_KEYWORDS: [&str; 2] = ["static", "thread_local"];
@@ -27,28 +30,33 @@ const STATEFUL_LIBRARY_ITEMS: [&str; 11] = [
     "set_logger",
 ];
 
-/// Returns the file, line and keyword or name of the first piece of code that could keep global
-/// state, or `None` if there is none. Only files that differ from those in `pristine` are searched.
+/// Returns a note on the first piece of code that could keep global state, or `None` if there is
+/// none. A file that cannot be scanned counts as such code. Only files that differ from those in
+/// `pristine` are searched.
 pub(super) fn find_global_state(files: &Files, pristine: &Files) -> Option<String> {
-    files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(
-        |(path, bytes)| {
-            let tokens = tokens::tokenize(bytes);
-            let is_path = |at: usize| {
-                let is_joined = |index: Option<usize>| {
-                    index
-                        .and_then(|index| tokens.get(index))
-                        .is_some_and(|token| token.text.contains("::"))
-                };
-                tokens[at].is_imported || is_joined(at.checked_sub(1)) || is_joined(Some(at + 1))
-            };
-            let is_global_state = |(at, text): (usize, &str)| {
-                GLOBAL_VARIABLE_KEYWORDS.contains(&text)
-                    || STATEFUL_LIBRARY_ITEMS.contains(&text) && is_path(at)
-            };
-            let found = (0..tokens.len()).find(|&at| is_global_state((at, &tokens[at].text)))?;
-            Some(format!("{}:{}: `{}`", path.display(), tokens[found].line, tokens[found].text))
-        },
-    )
+    let mut changed = files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes));
+    let reason = changed.find_map(|(path, bytes)| match tokenize(path, bytes) {
+        Ok(tokens) => first_global_state(&tokens).map(|Token { line, text, .. }| {
+            let file = path.display();
+            format!(
+                "{file}:{line}: `{text}`: this global state could survive the crash of a server"
+            )
+        }),
+        Err(error) => Some(format!("{error} and may contain global state")),
+    })?;
+    Some(format!("{reason}, so each server runs in its own process"))
+}
+
+fn first_global_state(tokens: &[Token]) -> Option<&Token> {
+    let is_path = |at: usize| {
+        let mut neighbours = tokens[at.saturating_sub(1)..].iter().take(3);
+        tokens[at].is_imported || neighbours.any(|token| token.text == "::")
+    };
+    let is_global_state = |(at, token): &(usize, &Token)| {
+        GLOBAL_VARIABLE_KEYWORDS.contains(&token.text.as_str())
+            || STATEFUL_LIBRARY_ITEMS.contains(&token.name()) && is_path(*at)
+    };
+    tokens.iter().enumerate().find(is_global_state).map(|(_, token)| token)
 }
 
 #[cfg(test)]
@@ -58,10 +66,12 @@ mod tests {
     use super::*;
     use handout::{self, Lab};
 
-    /// Searches a `raft/src/lib.rs` with this text for global state, and returns the first place
-    /// found.
+    /// Searches a `raft/src/lib.rs` with this text for global state, and returns the note without
+    /// the explanation that follows a place.
     fn global_state_in_source(text: &str) -> Option<String> {
-        find_global_state(&[("raft/src/lib.rs".into(), text.into())].into(), &Files::new())
+        let files = [("raft/src/lib.rs".into(), text.into())].into();
+        let note = find_global_state(&files, &Files::new())?;
+        note.split(": this global state").next().map(str::to_owned)
     }
 
     #[test]
@@ -99,7 +109,40 @@ mod tests {
             ),
             None
         );
-        assert_eq!(global_state_in_source("no Rust }"), None);
+    }
+
+    #[test]
+    fn adjacent_punctuation_neither_hides_nor_invents_global_state() {
+        for code in [
+            "use std::collections::*;\nfn process(net: u8) {}",
+            "fn f() -> impl Sized + use<> { let net = 1; }",
+            "fn f(x: Vec<&'static str>) { g::<net>(); }",
+        ] {
+            assert_eq!(global_state_in_source(code), None, "{code}");
+        }
+        for code in ["use a::*;static A: u8 = 1;", "use std::r#fs;"] {
+            assert!(global_state_in_source(code).is_some(), "{code}");
+        }
+    }
+
+    /// In the second file, a lexer that ignores shebangs would see one long string.
+    #[test]
+    fn a_shebang_hides_nothing() {
+        for first in ["#!/bin/sh \"", "\u{feff}#!/bin/sh \"", "#! x /*", "#![allow(unused)]"] {
+            for last in ["", "// \" */"] {
+                let found = global_state_in_source(&format!("{first}\nstatic A: u8 = 1;\n{last}"));
+                let found = found.unwrap_or_default();
+                assert!(found.starts_with("raft/src/lib.rs:2: `static`"), "{first}: {found}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_source_that_cannot_be_scanned_may_have_global_state() {
+        for code in ["no Rust }", "#!/**/ \"\nstatic A: u8 = 1; // \""] {
+            let found = global_state_in_source(code).unwrap_or_default();
+            assert!(found.starts_with("raft/src/lib.rs could not be scanned"), "{code}: {found}");
+        }
     }
 
     /// The reference Raft is not reported as having global state. Otherwise students whose code

@@ -16,7 +16,6 @@ use runner::{
     output::{print_line, print_note},
     signals::TerminationSignals,
 };
-use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use crate::{
@@ -37,7 +36,7 @@ use crate::{
     student_files::{StudentFileRules, source_folder},
     submission::{
         self, Files, ReplacedLab, Submission,
-        archive::{self, Support},
+        archive::{self, Support, UnpackedArchive},
     },
 };
 
@@ -73,7 +72,7 @@ struct SubmittedFolderOrArchive {
     /// The folder that contains the submission's files.
     dir: PathBuf,
     /// The folder into which the archive was unpacked, or the reason why unpacking failed.
-    unpacked: Option<Result<TempDir>>,
+    unpacked: Option<Result<UnpackedArchive>>,
 }
 
 impl SubmittedFolderOrArchive {
@@ -100,14 +99,19 @@ impl SubmittedFolderOrArchive {
             return Ok(Self { name: file, dir: given.to_owned(), unpacked: None });
         };
         // Some students pack the archive from `lab hand-in` into another archive.
-        match unpacked
-            .and_then(|outer| Ok(submission::unpack_inner_archive(outer.path())?.unwrap_or(outer)))
-        {
+        let innermost = |outer: UnpackedArchive| {
+            let Some(mut inner) = submission::unpack_inner_archive(outer.path())? else {
+                return Ok(outer);
+            };
+            inner.notes.extend(outer.notes);
+            anyhow::Ok(inner)
+        };
+        match unpacked.and_then(innermost) {
             // A problem with the machine is not held against the submission. No report is written,
             // so it will be graded again.
             Err(why) if MachineResource::from_error_message(&why.to_string()).is_some() => Err(why),
             folder => {
-                let dir = folder.as_ref().map_or(given, TempDir::path).to_owned();
+                let dir = folder.as_ref().map_or(given, UnpackedArchive::path).to_owned();
                 Ok(Self { name: name.to_owned(), dir, unpacked: Some(folder) })
             }
         }
@@ -169,6 +173,9 @@ impl<'a> Invocation<'a> {
         };
         let grade = &mut sheet.grade;
         grade.has_sources = Some(submission.has_sources);
+        if let Some(Ok(archive)) = &self.upload.unpacked {
+            grade.notes.extend_from_slice(&archive.notes);
+        }
         grade.notes.append(&mut submission.notes);
         // Check for unreadable files before refusing the submission, because files that seem
         // missing may only be unreadable.
@@ -274,13 +281,9 @@ impl<'a> Invocation<'a> {
                 pristine,
                 options.isolate,
             )?);
-            if let Some(place) = global_state::find_global_state(theirs, pristine) {
-                isolation.has_global_state = true;
-                grade.notes.push(format!(
-                    "{place}: this global state could survive the crash of a server, so each \
-                     server runs in its own process"
-                ));
-            }
+            let note = global_state::find_global_state(theirs, pristine);
+            isolation.has_global_state = note.is_some();
+            grade.notes.extend(note);
         }
         Ok(grader)
     }

@@ -33,7 +33,7 @@ impl OriginalWorkspace {
             return Ok(Self::Here(workspace.to_owned()));
         }
         let broken = |why: String| io::Error::other(format!("{}: {why}", packed.display()));
-        let folder = archive::unpack(&packed).map_err(|error| broken(format!("{error:#}")))?;
+        let folder = archive::unpack(&packed).map_err(|error| broken(format!("{error:#}")))?.folder;
         // A handout's lock file lists crates that only the omitted labs need. Graded builds may not
         // change the lock file, so update it here.
         let spare_home = tempfile::tempdir()?;

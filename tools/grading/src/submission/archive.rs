@@ -1,6 +1,8 @@
 //! Unpacks uploaded archives. Only files with safe paths are extracted, up to limits on their
 //! number and size.
 
+mod readers;
+
 use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, Read},
@@ -9,7 +11,10 @@ use std::{
 
 use anyhow::{Result, anyhow};
 use flate2::read::GzDecoder;
+use readers::{ForwardReader, LimitedReader, ReadBudget};
 use tempfile::TempDir;
+
+use crate::text::strip_control_characters;
 
 /// The extensions of supported archives.
 const SUPPORTED_EXTENSIONS: [&str; 4] = [".zip", ".tar", ".tar.gz", ".tgz"];
@@ -26,12 +31,27 @@ const DOCUMENT_EXTENSIONS: [&str; 11] = [
 /// The first bytes of unsupported archives: rar, 7z, xz, bzip2 and Zstandard.
 const UNSUPPORTED_SIGNATURES: [&[u8]; 5] =
     [b"Rar!\x1a\x07", b"7z\xbc\xaf\x27\x1c", b"\xfd7zXZ\0", b"BZh91AY", b"\x28\xb5\x2f\xfd"];
-/// The maximum number of files in an archive.
+/// The maximum number of files in an archive, and also of folders.
 const FILES_MAX: usize = 20_000;
 /// The limit on the total size of an archive's files after unpacking.
 const BYTES_MAX: u64 = 64 << 20;
 /// The limit on all entries of a tar archive, because even skipped entries must be decompressed.
 const TAR_BYTES_MAX: u64 = 8 << 30;
+/// The limit on the headers of one entry in a tar archive, such as its long name or its attributes.
+const TAR_HEADER_BYTES_MAX: u64 = 1 << 20;
+/// The limit on all headers of a tar archive. Each entry takes at least 512 bytes.
+const TAR_HEADERS_BYTES_MAX: u64 = 256 << 20;
+/// The limit on all headers of a zip archive, which are in memory together.
+const ZIP_HEADERS_BYTES_MAX: u64 = 32 << 20;
+/// The limit on the compressed data that is read from a zip archive. `BYTES_MAX` is not enough,
+/// because any number of files can share data that expands to nothing.
+const PACKED_BYTES_MAX: u64 = 2 * BYTES_MAX;
+/// The limit on the length of an entry's path.
+const PATH_BYTES_MAX: usize = 4096;
+/// The limit on the number of components in the path of an unpacked file.
+const PATH_LEVELS_MAX: usize = 64;
+/// The maximum number of omitted entries that a note names.
+const LISTED_ENTRIES_MAX: usize = 10;
 /// The folder of metadata that macOS adds to archives.
 pub(crate) const MACOS_METADATA: &str = "__MACOSX";
 
@@ -107,14 +127,27 @@ fn strip_any_suffix<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
     Some(&name[..name.len() - ending.len()])
 }
 
-/// Unpacks an archive into a temporary folder that is deleted on drop.
+/// The files of an archive, in a temporary folder that is deleted on drop.
+pub(crate) struct UnpackedArchive {
+    pub(crate) folder: TempDir,
+    /// Notes for the report about the entries that were left out.
+    pub(crate) notes: Vec<String>,
+}
+
+impl UnpackedArchive {
+    pub(crate) fn path(&self) -> &Path {
+        self.folder.path()
+    }
+}
+
+/// Unpacks an archive into a temporary folder.
 ///
 /// # Errors
 /// Fails with a message for the student if the archive cannot be used.
-pub(crate) fn unpack(archive: &Path) -> Result<TempDir> {
+pub(crate) fn unpack(archive: &Path) -> Result<UnpackedArchive> {
     let folder = tempfile::tempdir()
         .map_err(|error| anyhow!("cannot create a temporary folder: {error}"))?;
-    let mut unpacked = Extractor { folder: folder.path(), files: 0, bytes: 0 };
+    let mut unpacked = Extractor::new(folder.path());
     let name = archive.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let mut file = BufReader::new(File::open(archive)?);
     // An old tar archive has no signature, and a damaged archive may have lost its own.
@@ -129,81 +162,152 @@ pub(crate) fn unpack(archive: &Path) -> Result<TempDir> {
         Format::CompressedTar => unpacked.extract_tar(GzDecoder::new(file)),
     };
     result.map_err(|error| anyhow!("the archive cannot be unpacked: {error}"))?;
-    Ok(folder)
+    let notes = Vec::from_iter(unpacked.describe_omitted_entries());
+    Ok(UnpackedArchive { folder, notes })
+}
+
+/// Returns the error for an archive that exceeds a limit.
+fn too_large(contents: &str) -> io::Error {
+    io::Error::other(format!("it contains {contents}; hand in your own sources only"))
+}
+
+fn too_many_headers(bytes_max: u64) -> io::Error {
+    too_large(&format!("more than {} MB of headers", bytes_max >> 20))
+}
+
+fn too_many_files_or_bytes() -> io::Error {
+    too_large(&format!(
+        "more than {FILES_MAX} files or folders, or more than {} MB",
+        BYTES_MAX >> 20
+    ))
 }
 
 /// The folder that an archive is being unpacked into, and how much has been unpacked so far.
 struct Extractor<'a> {
     folder: &'a Path,
     files: usize,
+    folders: usize,
     bytes: u64,
+    /// The number of entries that were left out because they are unsafe.
+    omitted: usize,
+    /// The names of the first of those entries.
+    omitted_names: Vec<String>,
 }
 
-impl Extractor<'_> {
+impl<'a> Extractor<'a> {
+    fn new(folder: &'a Path) -> Self {
+        Self { folder, files: 0, folders: 0, bytes: 0, omitted: 0, omitted_names: Vec::new() }
+    }
+
     fn extract_zip(&mut self, file: File) -> io::Result<()> {
-        let mut archive = zip::ZipArchive::new(file)?;
-        for index in 0..archive.len() {
-            let mut entry = archive.by_index(index)?;
-            let name = entry.name()?.into_owned();
-            if entry.is_file() && !entry.is_symlink() {
-                self.extract_file(&name, &mut entry)?;
+        let budget = &ReadBudget::default();
+        let open = || Ok(zip::ZipArchive::new(LimitedReader { inner: file, budget })?);
+        let (mut archive, _) = budget
+            .spend(ZIP_HEADERS_BYTES_MAX, open, || too_many_headers(ZIP_HEADERS_BYTES_MAX))?;
+        let extract = || {
+            for index in 0..archive.len() {
+                let mut entry = archive.by_index(index)?;
+                let name = entry.name()?.into_owned();
+                if !entry.is_dir() {
+                    self.extract_entry(&name, !entry.is_symlink(), &mut entry)?;
+                }
             }
-        }
-        Ok(())
+            Ok(())
+        };
+        budget.spend(PACKED_BYTES_MAX, extract, too_many_files_or_bytes).map(drop)
     }
 
     fn extract_tar(&mut self, file: impl Read) -> io::Result<()> {
-        let mut bytes_left = TAR_BYTES_MAX;
-        for entry in tar::Archive::new(file).entries()? {
-            let mut entry = entry?;
-            bytes_left = bytes_left.checked_sub(entry.size()).ok_or_else(|| {
-                let most = TAR_BYTES_MAX >> 30;
-                io::Error::other(format!(
-                    "it contains more than {most} GB; hand in your own sources only"
-                ))
-            })?;
+        let (budget, inner) = (&ReadBudget::default(), ForwardReader::new(file, TAR_BYTES_MAX));
+        let mut archive = tar::Archive::new(LimitedReader { inner, budget });
+        // The library then seeks over the contents of skipped files, and reads only headers.
+        let mut entries = archive.entries_with_seek()?;
+        let too_long =
+            || too_large(&format!("a header of more than {} MB", TAR_HEADER_BYTES_MAX >> 20));
+        let mut header_bytes = 0;
+        while header_bytes <= TAR_HEADERS_BYTES_MAX {
+            let (entry, bytes) =
+                budget.spend(TAR_HEADER_BYTES_MAX, || entries.next().transpose(), too_long)?;
+            let Some(mut entry) = entry else { return Ok(()) };
+            header_bytes += bytes;
             let name = entry.path()?.to_string_lossy().into_owned();
-            if entry.header().entry_type().is_file() {
-                self.extract_file(&name, &mut entry)?;
+            let kind = entry.header().entry_type();
+            if !kind.is_dir() && !kind.is_pax_global_extensions() {
+                let extract = || self.extract_entry(&name, kind.is_file(), &mut entry);
+                budget.spend(BYTES_MAX, extract, too_many_files_or_bytes)?;
+            }
+        }
+        Err(too_many_headers(TAR_HEADERS_BYTES_MAX))
+    }
+
+    /// Writes an entry that is not a folder, unless it is unsafe or generated.
+    fn extract_entry(&mut self, name: &str, is_file: bool, text: &mut impl Read) -> io::Result<()> {
+        if name.len() > PATH_BYTES_MAX {
+            return Err(too_large(&format!("a path of more than {PATH_BYTES_MAX} bytes")));
+        }
+        match safe_path(name) {
+            Some(path) if is_generated(&path) => {}
+            Some(path) if is_file => self.extract_file(&path, text)?,
+            _ => {
+                self.omitted += 1;
+                if self.omitted <= LISTED_ENTRIES_MAX {
+                    self.omitted_names.push(name.replace(['\n', '\t'], " "));
+                }
             }
         }
         Ok(())
     }
 
-    /// Writes one file of the archive into the folder, unless its path is unsafe or the file is
-    /// generated. Fails if the archive has too many files or bytes.
-    fn extract_file(&mut self, name: &str, text: &mut impl Read) -> io::Result<()> {
-        let Some(path) = safe_path(name).filter(|path| !is_generated(path)) else { return Ok(()) };
-        self.files += 1;
+    /// Writes one file into the folder. Fails if the archive has too many files or bytes.
+    fn extract_file(&mut self, path: &Path, text: &mut impl Read) -> io::Result<()> {
+        if path.iter().count() > PATH_LEVELS_MAX {
+            return Err(too_large(&format!("a path of more than {PATH_LEVELS_MAX} levels")));
+        }
         let place = self.folder.join(path);
+        self.files += 1;
+        self.folders += place.ancestors().skip(1).take_while(|folder| !folder.exists()).count();
         place.parent().map_or(Ok(()), fs::create_dir_all)?;
         // Count the actual bytes, because the sizes that an archive declares may be false.
         let left = BYTES_MAX - self.bytes;
         self.bytes += io::copy(&mut text.take(left + 1), &mut File::create(place)?)?;
-        if self.files > FILES_MAX || self.bytes > BYTES_MAX {
-            let most = BYTES_MAX >> 20;
-            return Err(io::Error::other(format!(
-                "the archive contains more than {FILES_MAX} files or more than {most} MB; hand in your own sources only"
-            )));
+        if self.files.max(self.folders) > FILES_MAX || self.bytes > BYTES_MAX {
+            return Err(too_many_files_or_bytes());
         }
         Ok(())
     }
+
+    fn describe_omitted_entries(&self) -> Option<String> {
+        let more = match self.omitted - self.omitted_names.len() {
+            0 => String::new(),
+            more => format!(" and {more} more"),
+        };
+        let names = strip_control_characters(&self.omitted_names.join(", "));
+        (self.omitted > 0).then(|| {
+            format!(
+                "{names}{more}: ignored, because only regular files are unpacked, and only if \
+                 their path is relative and has no `..`"
+            )
+        })
+    }
 }
 
-/// Returns whether a file belongs to Git or to Cargo's build output. Such files would make a packed
-/// workspace exceed the limits. Inside `src`, a folder `target` is one of the student's modules.
+/// Returns whether a file is metadata of macOS, or belongs to Git or to Cargo's build output. Such
+/// files would make a packed workspace exceed the limits. Inside `src`, a folder `target` is one of
+/// the student's modules.
 fn is_generated(path: &Path) -> bool {
-    path.iter().take_while(|part| *part != "src").any(|part| part == "target" || part == ".git")
+    let mut outside_src = path.iter().take_while(|part| *part != "src");
+    outside_src.any(|part| part == "target" || part == ".git")
+        || path.iter().any(|part| part == MACOS_METADATA)
 }
 
-/// Returns an entry's relative path, or `None` if it escapes the folder or is system metadata.
+/// Returns an entry's relative path, or `None` if it escapes the folder.
 fn safe_path(name: &str) -> Option<PathBuf> {
     // Some Windows programs write paths with backslashes.
     let name = name.replace('\\', "/");
     let mut path = PathBuf::new();
     for component in Path::new(&name).components() {
         match component {
-            Component::Normal(part) if part != MACOS_METADATA => path.push(part),
+            Component::Normal(part) => path.push(part),
             Component::CurDir => {}
             _ => return None,
         }
@@ -212,150 +316,4 @@ fn safe_path(name: &str) -> Option<PathBuf> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::io::Write;
-
-    use flate2::{Compression, write::GzEncoder};
-    use zip::write::SimpleFileOptions;
-
-    use super::*;
-
-    /// Normal entries, and entries that a malicious or unlucky student might submit.
-    const SAFE_AND_UNSAFE_PATHS: [&str; 6] = [
-        "ada/raft/src/lib.rs",
-        "ada\\raft\\src\\log.rs",
-        "../../out.rs",
-        "/etc/out.rs",
-        "__MACOSX/ada/._lib.rs",
-        "./b.rs",
-    ];
-
-    fn file_paths_below(folder: &Path) -> Vec<String> {
-        let mut names = Vec::new();
-        let mut left = vec![folder.to_owned()];
-        while let Some(next) = left.pop() {
-            for entry in fs::read_dir(next).expect("a folder") {
-                let path = entry.expect("an entry").path();
-                if path.is_dir() {
-                    left.push(path);
-                } else {
-                    names.push(path.strip_prefix(folder).expect("below it").display().to_string());
-                }
-            }
-        }
-        names.sort();
-        names
-    }
-
-    fn build_zip(entries: &[(&str, &[u8])]) -> Vec<u8> {
-        let mut archive = zip::ZipWriter::new(io::Cursor::new(Vec::new()));
-        for (name, text) in entries {
-            archive.start_file(*name, SimpleFileOptions::default()).expect("a name");
-            archive.write_all(text).expect("memory");
-        }
-        archive.finish().expect("memory").into_inner()
-    }
-
-    fn build_tar(entries: &[(&str, &[u8])]) -> Vec<u8> {
-        let mut archive = tar::Builder::new(Vec::new());
-        for (name, text) in entries {
-            let mut header = tar::Header::new_gnu();
-            header.set_size(text.len() as u64);
-            // Set the name by hand, because the library refuses paths that escape the folder.
-            header.as_gnu_mut().expect("the header is a GNU header").name[..name.len()]
-                .copy_from_slice(name.as_bytes());
-            header.set_cksum();
-            archive.append(&header, *text).expect("memory");
-        }
-        archive.into_inner().expect("memory")
-    }
-
-    /// Unpacks an archive with this file name and these bytes, and returns the paths of its files.
-    fn unpack_and_list_files(name: &str, bytes: &[u8]) -> Result<Vec<String>> {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join(name);
-        fs::write(&file, bytes).expect("written");
-        unpack(&file).map(|folder| file_paths_below(folder.path()))
-    }
-
-    #[test]
-    fn no_file_is_unpacked_outside_the_folder() {
-        let entries = SAFE_AND_UNSAFE_PATHS.map(|name| (name, &b"fn"[..]));
-        let expected = ["ada/raft/src/lib.rs", "ada/raft/src/log.rs", "b.rs"].map(str::to_owned);
-        assert_eq!(
-            unpack_and_list_files("a.zip", &build_zip(&entries)).ok().as_deref(),
-            Some(&expected[..])
-        );
-        assert_eq!(
-            unpack_and_list_files("a.tar", &build_tar(&entries)).ok().as_deref(),
-            Some(&expected[..])
-        );
-        let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
-        packed.write_all(&build_tar(&entries)).expect("memory");
-        assert_eq!(
-            unpack_and_list_files("a.TGZ", &packed.finish().expect("memory")).ok().as_deref(),
-            Some(&expected[..])
-        );
-    }
-
-    #[test]
-    fn oversized_and_corrupt_archives_are_refused() {
-        let huge = vec![0; (BYTES_MAX + 1) as usize];
-        let bomb = build_zip(&[("a.rs", &huge)]);
-        assert!(bomb.len() < 1 << 20);
-        assert!(
-            unpack_and_list_files("a.zip", &bomb)
-                .is_err_and(|why| why.to_string().contains("more than"))
-        );
-        assert!(unpack_and_list_files("a.zip", b"no archive").is_err());
-        assert!(unpack_and_list_files("a.tar.gz", b"no archive").is_err());
-    }
-
-    #[test]
-    fn build_output_is_left_out_and_a_wrong_extension_does_not_matter() {
-        let kept = "lab/raft/src/target/mod.rs";
-        let entries =
-            ["lab/target/debug/lab", "lab/.git/index", kept].map(|name| (name, &b"fn"[..]));
-        for bytes in [build_zip(&entries), build_tar(&entries)] {
-            for name in ["a.zip", "a.tar", "a.tar.gz"] {
-                assert_eq!(unpack_and_list_files(name, &bytes).expect(name), [kept]);
-            }
-        }
-    }
-
-    #[test]
-    fn archives_are_recognized_by_their_contents() {
-        let gzip = |bytes: &[u8]| {
-            let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
-            packed.write_all(bytes).expect("memory");
-            packed.finish().expect("memory")
-        };
-        let entries = [("lib.rs", &b"fn"[..])];
-        let folder = tempfile::tempdir().expect("a folder");
-        for (name, bytes, expected) in [
-            // Canvas numbers a second upload before the last extension.
-            ("archerada_501_9001_lab.tar-1.gz", gzip(&build_tar(&entries)), Support::Readable),
-            ("lab.tar (1).gz", build_tar(&entries), Support::Readable),
-            ("lab.zip.txt", build_zip(&entries), Support::Readable),
-            ("lab.rar", build_zip(&entries), Support::Readable),
-            ("lab", gzip(&build_tar(&entries)), Support::Readable),
-            ("lab.zip", b"Rar!\x1a\x07\x01\0".to_vec(), Support::Unreadable),
-            ("log.txt.gz", gzip(b"text"), Support::Unreadable),
-            ("report.docx", build_zip(&entries), Support::NoArchive),
-            ("notes.txt", b"PK".to_vec(), Support::NoArchive),
-        ] {
-            fs::write(folder.path().join(name), &bytes).expect("written");
-            assert_eq!(support_for(&folder.path().join(name)), expected, "{name}");
-            if expected == Support::Readable {
-                assert_eq!(unpack_and_list_files(name, &bytes).expect(name), ["lib.rs"]);
-            }
-        }
-    }
-
-    #[test]
-    fn a_submission_is_named_without_the_extension_of_its_archive() {
-        let names = ["Ada L.ZIP", "ada.v2.tar.gz", "ada.tar.xz", ".zip", "notes.txt"];
-        let expected = [Some("Ada L"), Some("ada.v2"), Some("ada"), None, None];
-        assert_eq!(names.map(strip_any_archive_extension), expected);
-    }
-}
+mod tests;

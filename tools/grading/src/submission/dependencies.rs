@@ -3,7 +3,11 @@
 //! They never cost points by themselves, because only the compiler knows which code is built. They
 //! explain a failed build, and `lab hand-in` warns about them.
 
-use std::path::Path;
+use std::{
+    cell::LazyCell,
+    collections::{HashMap, HashSet},
+    path::Path,
+};
 
 use handout::Lab;
 use itertools::Itertools;
@@ -11,7 +15,11 @@ use toml_edit::{DocumentMut, Item, TableLike};
 use xtask::build_settings::{BuildSettings, Dependency, Difference};
 
 use super::Files;
-use crate::{policy::AllowedCrates, result::BuildOutcome, tokens};
+use crate::{
+    policy::AllowedCrates,
+    result::BuildOutcome,
+    tokens::{ScanError, path_root_at, tokenize},
+};
 
 /// A reason why a submission may not compile in grading, although it compiles for the student.
 #[derive(Clone, Debug)]
@@ -52,14 +60,15 @@ pub(super) fn check(
         return (Vec::new(), is_invalid.then(|| format!("{path}: ignored; it is not valid TOML")));
     };
     let (mut risks, mut unused) = (Vec::new(), Vec::new());
+    let used = LazyCell::new(|| UsedCrates::scan(submitted));
     for difference in build_settings(&own, submitted).differences_from(&graded) {
         let in_code = difference.crate_name().map(|name| name.replace('-', "_"));
-        let place = in_code.as_ref().and_then(|name| first_use(name, submitted));
-        match (difference, place) {
-            (Difference::AddedCrate { name }, Some(place)) => {
+        let user = in_code.as_ref().and_then(|name| used.describe_use(name));
+        match (difference, user) {
+            (Difference::AddedCrate { name }, Some(user)) => {
                 let message = format!(
-                    "{place} uses the crate {name}, which this lab does not have. The available \
-                     crates are {}",
+                    "{user} the crate {name}, which this lab does not have. The available crates \
+                     are {}",
                     graded.dependencies.keys().join(", ")
                 );
                 risks.push(BuildRisk { message, missing_crate: in_code });
@@ -76,18 +85,42 @@ pub(super) fn check(
     (risks, (!unused.is_empty()).then_some(note))
 }
 
-/// Returns the file and line of the first path that starts with the crate `name`.
-fn first_use(name: &str, files: &Files) -> Option<String> {
-    let sources: Vec<_> =
-        files.iter().map(|(path, bytes)| (path, tokens::tokenize(bytes))).collect();
-    let is_module = |pair: &[tokens::Token]| pair[0].text == "mod" && pair[1].text == name;
-    if sources.iter().any(|(_, tokens)| tokens.windows(2).any(is_module)) {
-        return None;
+/// The crates that the paths in a submission's sources start with.
+#[derive(Default)]
+struct UsedCrates {
+    /// The file and line of the first path that starts with each name.
+    places: HashMap<String, String>,
+    /// The first file that may use any crate.
+    unscanned: Option<ScanError>,
+}
+
+impl UsedCrates {
+    fn scan(files: &Files) -> Self {
+        let (mut used, mut modules) = (Self::default(), HashSet::new());
+        for (path, bytes) in files.iter().filter(|(path, _)| !path.ends_with("Cargo.toml")) {
+            let tokens = tokenize(path, bytes).unwrap_or_else(|error| {
+                used.unscanned.get_or_insert(error);
+                Vec::new()
+            });
+            let declarations = tokens.windows(2).filter(|pair| pair[0].text == "mod");
+            modules.extend(declarations.map(|pair| pair[1].name().to_owned()));
+            for (at, token) in tokens.iter().enumerate() {
+                if let Some(name) = path_root_at(&tokens, at) {
+                    let place = || format!("{}:{}", path.display(), token.line);
+                    used.places.entry(name.to_owned()).or_insert_with(place);
+                }
+            }
+        }
+        used.places.retain(|name, _| !modules.contains(name));
+        used
     }
-    sources.iter().find_map(|(path, tokens)| {
-        let at = (0..tokens.len()).find(|&at| tokens::path_root_at(tokens, at) == Some(name))?;
-        Some(format!("{}:{}", path.display(), tokens[at].line))
-    })
+
+    /// Returns the start of a sentence that says which code uses or may use the crate `name`, or
+    /// `None` if no code does.
+    fn describe_use(&self, name: &str) -> Option<String> {
+        let found = self.places.get(name).map(|place| format!("{place} uses"));
+        found.or_else(|| Some(format!("{} and may use", self.unscanned.as_ref()?)))
+    }
 }
 
 fn parse(files: &Files, path: &str) -> Option<DocumentMut> {
@@ -161,6 +194,7 @@ mod tests {
             "use tokio::{time::Instant, sync};",
             "fn f() { tokio::time::now(); x.time(); let time = \"time::now\"; }",
             "mod time; mod fast_map; use time::now;",
+            "use tokio::{sync::*, {time::Instant}}; fn f() { <T>::time::<u8>(); }",
         ] {
             let note = "raft/Cargo.toml asks for anyhow, fast-map, time, which no source uses, so \
                         the manifest is ignored";
@@ -178,6 +212,37 @@ mod tests {
         }
         let (_, note) = check_raft("[dependencies", "");
         assert_eq!(note.as_deref(), Some("raft/Cargo.toml: ignored; it is not valid TOML"));
+    }
+
+    #[test]
+    fn a_crate_is_found_after_any_other_syntax() {
+        for source in [
+            "use std::collections::*;\nfn f() { time::now() }",
+            "#!/bin/sh \"\nfn f() { time::now() }",
+            "fn f() -> impl Sized + use<> {\ntime::now() }",
+            "fn f() {\nlet x=&::time::now(); }",
+            "fn f() {\ng::<::time::Instant>(); }",
+            "fn f() {\nreturn ::time::now(); }",
+            "fn f(\nx: &'a ::time::Instant) {}",
+            "fn f() {\nr#time::now() }",
+            "use {std::fmt,\ntime::now};",
+        ] {
+            let (risks, _) = check_raft("[dependencies]\ntime = '1'", source);
+            assert!(
+                risks.starts_with("raft/src/lib.rs:2 uses the crate time"),
+                "{source}: {risks}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_source_that_cannot_be_scanned_may_use_any_crate() {
+        let (risks, note) = check_raft("[dependencies]\ntime = '1'\nrand = '0.8'", "\n}");
+        assert_eq!(note, None);
+        for part in ["raft/src/lib.rs could not be scanned", "may use the crate time", "rand 0.8"] {
+            assert!(risks.contains(part), "`{part}` is missing in {risks}");
+        }
+        assert_eq!(check_raft(ORIGINAL_MANIFEST, "}"), (String::new(), None));
     }
 
     #[test]

@@ -10,6 +10,12 @@ use itertools::Itertools;
 use super::Files;
 use crate::tokens::{Token, tokenize};
 
+/// The number of a lab's module declarations that are followed, which is far above the number of
+/// files that it may have.
+const DECLARATIONS_MAX: usize = 2000;
+/// No file has a longer path than this, so modules inside longer names need not be looked for.
+const PATH_BYTES_MAX: usize = 4096;
+
 /// Renames each file below `src` that a module finds only if letter case is ignored. Returns a note
 /// for each.
 pub(super) fn correct_file_names(files: &mut Files, src: &Path) -> Vec<String> {
@@ -21,9 +27,12 @@ pub(super) fn correct_file_names(files: &mut Files, src: &Path) -> Vec<String> {
     // Each entry is a file, and the folder of its submodules.
     let mut waiting = roots.map(|file| (file.clone(), parent(&file))).collect_vec();
     let (mut visited, mut notes) = (Vec::new(), Vec::new());
+    let mut declarations_left = DECLARATIONS_MAX;
     while let Some((file, folder)) = waiting.pop() {
         let Some(source) = files.get(&file).filter(|_| !visited.contains(&file)) else { continue };
-        for candidates in declared_modules(&tokenize(source), &file, &folder) {
+        let tokens = tokenize(&file, source).unwrap_or_default();
+        for candidates in declared_modules(&tokens, &file, &folder, declarations_left) {
+            declarations_left -= 1;
             if candidates.iter().all(|(path, _)| !files.contains_key(path)) {
                 notes.extend(rename_similar_file(files, &candidates));
             }
@@ -37,8 +46,9 @@ pub(super) fn correct_file_names(files: &mut Files, src: &Path) -> Vec<String> {
 /// The files in which the compiler looks for a module, each with the folder of its submodules.
 type Candidates = Vec<(PathBuf, PathBuf)>;
 
-/// Returns the modules that `file` declares without a body. `folder` contains its submodules.
-fn declared_modules(tokens: &[Token], file: &Path, folder: &Path) -> Vec<Candidates> {
+/// Returns the first `limit` modules that `file` declares without a body. `folder` contains its
+/// submodules.
+fn declared_modules(tokens: &[Token], file: &Path, folder: &Path, limit: usize) -> Vec<Candidates> {
     let words = tokens.iter().map(|token| token.text.as_str()).collect_vec();
     // `blocks` has an entry for each open brace, with the name of the module that it begins.
     let (mut found, mut blocks, mut explicit_path) = (Vec::new(), Vec::<Option<&str>>::new(), None);
@@ -49,6 +59,10 @@ fn declared_modules(tokens: &[Token], file: &Path, folder: &Path) -> Vec<Candida
             [.., "{"] => blocks.push(None),
             [.., "}"] => drop(blocks.pop()),
             [.., "mod", name, ";"] => {
+                let inline_bytes: usize = blocks.iter().flatten().map(|name| name.len()).sum();
+                if found.len() == limit || inline_bytes > PATH_BYTES_MAX {
+                    break;
+                }
                 let inline: PathBuf = blocks.iter().flatten().collect();
                 let own = folder.join(&inline).join(name.trim_start_matches("r#"));
                 let is_top_level = inline.as_os_str().is_empty();

@@ -6,9 +6,12 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use handout::Lab;
 use itertools::Itertools;
-use tempfile::TempDir;
 
-use super::{MANIFEST_BYTES_MAX, SEARCHED_ENTRIES_MAX, archive, walk};
+use super::{
+    MANIFEST_BYTES_MAX, SEARCHED_ENTRIES_MAX,
+    archive::{self, UnpackedArchive},
+    walk,
+};
 use crate::student_files::source_folder;
 
 /// How many levels of enclosing folders are searched for a workspace.
@@ -79,7 +82,7 @@ pub(super) fn find_loose_sources(root: &Path) -> Vec<LooseSources> {
 
 /// Unpacks the archive in `dir` that contains the student's code. Returns `None` if `dir` has a
 /// workspace itself, or if there is not exactly one such archive.
-pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<TempDir>> {
+pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<UnpackedArchive>> {
     if !find_workspaces(dir).is_empty() {
         return Ok(None);
     }
@@ -94,7 +97,7 @@ pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<TempDir>> {
     if archives.len() > INNER_ARCHIVES_MAX {
         return Ok(None);
     }
-    let mut unpacked: Vec<TempDir> =
+    let mut unpacked: Vec<UnpackedArchive> =
         archives.iter().map(|(path, _)| archive::unpack(&dir.join(path))).try_collect()?;
     // If there is nothing else, keep an archive without code, so that the refusal describes it.
     if unpacked.len() > 1 || has_code(dir) {

@@ -10,6 +10,7 @@ mod dependencies;
 mod letter_case;
 mod locate;
 mod protected;
+mod real_servers;
 mod replaced;
 mod walk;
 
@@ -30,7 +31,10 @@ pub(super) use replaced::{ReplacedLab, blame_replaced_labs, explain_replaced_lab
 pub(super) use walk::read_regular_file as file_in;
 use xtask::old_layouts;
 
-use super::student_files::{Limits, StudentFileRules, source_folder};
+use super::{
+    student_files::{Limits, StudentFileRules, source_folder},
+    tokens::{ScanErrorCause, tokenize},
+};
 
 /// The maximum number of folders per level that are searched for a workspace. It also limits the
 /// number of entries in other searches of a submission.
@@ -187,9 +191,9 @@ impl Submission {
             self.notes
                 .extend(letter_case::correct_file_names(&mut self.files, &source_folder(lab)));
             // In a clone of the release 1494174, the sources declare modules for real servers in
-            // such folders, which grading does not have. The compiler reports any invalid Rust.
+            // such folders, which grading does not have.
             if walk::is_folder(&self.root, &Path::new(lab.folder()).join("server")) {
-                handout::remove_real_servers(&mut self.files, &source_folder(lab)).ok();
+                real_servers::remove(&mut self.files, &source_folder(lab));
             }
         }
         self.has_sources = true;
@@ -337,12 +341,14 @@ impl Submission {
         for (path, _) in taken {
             let bytes = fs::read(self.root.join(self.submitted_path(&path)))
                 .map_err(|error| anyhow!("{}: {error}", path.display()))?;
+            let bytes = with_unix_encoding(bytes);
+            check_nesting(&path, &bytes)?;
             let place = path
                 .strip_prefix(&doubled)
                 .ok()
                 .filter(|_| is_doubled)
                 .map(|inner| folder.join(inner));
-            self.files.insert(place.unwrap_or(path), with_unix_encoding(bytes));
+            self.files.insert(place.unwrap_or(path), bytes);
         }
         if lab.first_lab_with_same_solution() == Lab::RAFT {
             self.drop_old_provided_files(folder);
@@ -381,8 +387,7 @@ fn without_real_servers(files: &Files, lab: Lab) -> Files {
         |path: &Path| !path.starts_with(&programs) || !lab.course_table_entry().programs.is_empty();
     let mut files = files.clone();
     files.retain(|path, _| path.starts_with(&folder) && is_built(path));
-    // If a file is not valid Rust, the compiler will report that.
-    handout::remove_real_servers(&mut files, &folder).ok();
+    real_servers::remove(&mut files, &folder);
     files
 }
 
@@ -435,6 +440,14 @@ fn check_source_size_limits(
         bail!("{folder} has {total} KB, but the limit for all sources together is {total_kb} KB");
     }
     Ok(())
+}
+
+/// Fails if the brackets of a source file are nested too deeply.
+fn check_nesting(path: &Path, source: &[u8]) -> Result<()> {
+    match tokenize(path, source) {
+        Err(error) if matches!(error.cause, ScanErrorCause::Nesting { .. }) => bail!("{error}"),
+        _ => Ok(()),
+    }
 }
 
 #[cfg(test)]

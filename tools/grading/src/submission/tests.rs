@@ -495,3 +495,30 @@ fn letter_case_in_file_names_matters_as_little_as_on_a_mac() {
     let note = "raft/src/Log.rs was used as raft/src/log.rs".to_owned();
     assert!(found.notes.contains(&note), "{:?}", found.notes);
 }
+
+#[test]
+fn deeply_nested_brackets_are_refused() {
+    let nested = |depth| {
+        folder(&[("raft/src/lib.rs", &format!("\n{}{}", "(".repeat(depth), ")".repeat(depth)))])
+    };
+    assert!(read_submission(nested(256).path()).is_ok());
+    for depth in [257, 100_000] {
+        let text = refusal_message(nested(depth).path());
+        assert!(text.contains("raft/src/lib.rs") && text.contains("256 levels"), "{text}");
+    }
+}
+
+/// A file that mentions a feature of the real servers is parsed, and the parser also recurses on
+/// syntax without brackets. The test tries the longest chains that are parsed, and longer ones.
+#[test]
+fn long_chains_of_operators_do_not_overflow_the_stack() {
+    for (start, link, end) in [("", "!", "x"), ("x as ", "&", "u8"), ("x as ", "A<", "")] {
+        for length in [1900, 3900, 20_000] {
+            let chain = link.repeat(length);
+            let text = format!("#[cfg(feature = \"server\")]\nfn f() {{ {start}{chain}{end} }}");
+            let dir = folder(&[("raft/src/lib.rs", &text)]);
+            let found = read_submission(dir.path()).expect("only the compiler may reject it");
+            assert_eq!(found.files[Path::new("raft/src/lib.rs")], text.as_bytes());
+        }
+    }
+}
