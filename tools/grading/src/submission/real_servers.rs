@@ -11,8 +11,9 @@ use crate::tokens::{Token, tokenize};
 
 /// The limit on [`syntax_depth_bound`] for a file that is parsed.
 const SYNTAX_DEPTH_MAX: usize = 4000;
-/// The size of the parser's stack. Only the part that it uses takes memory.
-const STACK_BYTES: usize = SYNTAX_DEPTH_MAX * (64 << 10);
+/// The size of the parser's stack. Without optimisation, a level of `&&&T` needs 40 KB. Only the
+/// part that is used takes memory.
+const STACK_BYTES: usize = SYNTAX_DEPTH_MAX * (128 << 10);
 
 /// Removes the code that needs a feature of the real servers from the files below `folder`. A file
 /// that cannot be parsed is left as it is, for the compiler to judge.
@@ -38,7 +39,12 @@ pub(super) fn remove(files: &mut Files, folder: &Path) {
 }
 
 fn can_be_parsed(path: &Path, source: &[u8]) -> bool {
-    tokenize(path, source).is_ok_and(|tokens| syntax_depth_bound(&tokens) <= SYNTAX_DEPTH_MAX)
+    // The parser's positions do not count a byte order mark or a shebang, so edits would go astray.
+    let has_preamble = source.starts_with("\u{feff}".as_bytes())
+        || source.starts_with(b"#!") && !source.starts_with(b"#![");
+    !has_preamble
+        && tokenize(path, source)
+            .is_ok_and(|tokens| syntax_depth_bound(&tokens) <= SYNTAX_DEPTH_MAX)
 }
 
 /// The code inside one pair of brackets, as far as it has been read.
@@ -87,6 +93,14 @@ mod tests {
             syntax_depth_bound(&tokenize(Path::new("a.rs"), text.as_bytes()).expect("it is Rust"))
         };
         assert_eq!(["a + b; c", "!!(a + b)", "(a + b) + c", "(a; b; c)"].map(bound), [3, 7, 7, 3]);
+    }
+
+    #[test]
+    fn a_file_with_a_shebang_is_left_as_it_is() {
+        let text = "#!/bin/éééé\n#[cfg(feature = \"tcp\")]\nmod tcp;\n";
+        let mut files = Files::from([("src/lib.rs".into(), text.into())]);
+        remove(&mut files, Path::new("src"));
+        assert_eq!(String::from_utf8_lossy(&files[Path::new("src/lib.rs")]), text);
     }
 
     #[test]

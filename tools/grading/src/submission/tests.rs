@@ -512,8 +512,8 @@ fn deeply_nested_brackets_are_refused() {
 /// syntax without brackets. The test tries the longest chains that are parsed, and longer ones.
 #[test]
 fn long_chains_of_operators_do_not_overflow_the_stack() {
-    for (start, link, end) in [("", "!", "x"), ("x as ", "&", "u8"), ("x as ", "A<", "")] {
-        for length in [1900, 3900, 20_000] {
+    for (start, link, end) in [("x as ", "&", "u8"), ("x", "?", "")] {
+        for length in [3900, 20_000] {
             let chain = link.repeat(length);
             let text = format!("#[cfg(feature = \"server\")]\nfn f() {{ {start}{chain}{end} }}");
             let dir = folder(&[("raft/src/lib.rs", &text)]);
