@@ -261,8 +261,8 @@ impl CsvRow {
         line_number_at(text, self.span.start)
     }
 
-    /// Returns the offset in `text` of a quotation mark that opens a cell and is not closed. The CSV
-    /// reader ends such a cell at the next quotation mark of a later row, or at the end of the text.
+    /// Returns the offset in `text` of a quotation mark that opens a cell and is not closed. The
+    /// CSV reader extends such a cell to a quotation mark in a later row, or to the end.
     fn find_unclosed_quote(&self, text: &str, separator: char) -> Option<usize> {
         let mut rest = &text[self.span.clone()];
         loop {
