@@ -12,7 +12,7 @@ use tar::{Archive, Builder, Header};
 
 use crate::{Files, chapters::IMAGES_FOLDER};
 
-pub use xtask::grading_warnings::ORIGINAL_FILES_ARCHIVE;
+pub use xtask::original_files::ORIGINAL_FILES_ARCHIVE;
 
 /// Builds the archive. Pictures are omitted, because they are large and nobody edits them.
 pub(crate) fn pack(files: &Files) -> io::Result<Vec<u8>> {

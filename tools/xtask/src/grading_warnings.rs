@@ -1,58 +1,51 @@
 //! Finds the changes in a handout that grading will refuse or ignore, so that a student learns of
 //! them in the next test run instead of at the deadline.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::path::Path;
 
 use course::Lab;
 
 use crate::{
     build_settings::{BuildSettings, Dependency},
     cargo,
-    files::list_files_to_copy,
-    freshness::hash_of,
     json::Json,
+    original_files::{HandoutVersions, read_text},
+    provided_files::ProvidedChanges,
 };
 
-/// The path, within a handout, of the archive that contains the handout's original files.
-pub const ORIGINAL_FILES_ARCHIVE: &str = "tools/grading/given.tar.gz";
-/// The provided libraries that the labs use.
-const LIBRARY_SOURCES: [&str; 3] = ["labgob/src", "labrpc/src", "support/raft-storage/src"];
-
-/// Returns a line for each change to `labs` that grading will refuse or ignore. `root` is the
-/// handout, and its original files are unpacked below `cache`. Returns nothing for a workspace that
-/// is not a handout, or if the original files cannot be read.
+/// Returns a warning or a note for each change that the tests of `labs` use, but that grading will
+/// refuse or ignore. `root` is the handout, and its original files are unpacked below `cache`.
+/// Returns nothing for a workspace that is not a handout, or if the original files cannot be read.
 pub fn find(root: &Path, labs: &[&Lab], cache: &Path) -> Vec<String> {
-    let Some(original) = unpack_original(root, cache) else { return Vec::new() };
-    let handout = Handout { root, original };
-    let mut provided = LIBRARY_SOURCES.map(PathBuf::from).to_vec();
-    let mut warnings = Vec::new();
-    for lab in labs {
-        let folder = Path::new(lab.solution_folder);
-        warnings.extend(handout.manifest_warnings(lab).unwrap_or_default());
-        if root.join(folder).join("build.rs").exists() {
-            warnings.push(format!("grading does not run {}/build.rs", folder.display()));
-        }
-        let sources = handout.changed_sources(&folder.join("src"));
-        warnings.extend(sources.iter().filter_map(|path| handout.source_warning(path)));
-        provided.extend(lab.provided_paths());
-        let solved = lab.prerequisites().filter(|earlier| !labs.contains(earlier));
-        provided.extend(solved.map(|earlier| Path::new(earlier.solution_folder).join("src")));
-    }
-    let edited = provided.iter().filter_map(|path| handout.changed_sources(path).pop());
-    warnings.extend(edited.map(|path| {
-        format!("{} has been changed, but grading uses the provided code", path.display())
-    }));
-    warnings
+    let Some(handout) = HandoutVersions::open(root, cache) else { return Vec::new() };
+    describe(&handout, labs, &ProvidedChanges::find(&handout, labs))
+}
+
+/// Does the work of [`find`], for changes to provided files that have already been found.
+pub(crate) fn describe(
+    handout: &HandoutVersions<'_>,
+    labs: &[&Lab],
+    provided: &ProvidedChanges,
+) -> Vec<String> {
+    let of_manifests = labs.iter().filter_map(|lab| handout.manifest_warnings(lab)).flatten();
+    let of_sources = labs.iter().flat_map(|lab| handout.source_warnings(lab));
+    let warnings = of_manifests.chain(of_sources).chain(provided.warnings());
+    let note = provided.note_about_tests().map(|note| format!("note: {note}"));
+    note.into_iter().chain(warnings.map(|warning| format!("warning: {warning}"))).collect()
+}
+
+/// Returns only the warnings of [`find`] that are about source files. `lab hand-in` needs no
+/// others, because the grader checks the manifests, and lists the edited tests.
+pub fn find_in_sources(handout: &HandoutVersions<'_>, labs: &[&Lab]) -> Vec<String> {
+    let of_sources = labs.iter().flat_map(|lab| handout.source_warnings(lab));
+    let warnings = of_sources.chain(ProvidedChanges::find(handout, labs).warnings());
+    warnings.map(|warning| format!("warning: {warning}")).collect()
 }
 
 /// Returns the last of `labs` whose sources differ from the handout's original ones. The other
 /// arguments are those of [`find`].
 pub fn last_changed_lab<'a>(root: &Path, labs: &[&'a Lab], cache: &Path) -> Option<&'a Lab> {
-    let handout = Handout { root, original: unpack_original(root, cache)? };
+    let handout = HandoutVersions::open(root, cache)?;
     let changed = |lab: &Lab| handout.changed_sources(&Path::new(lab.solution_folder).join("src"));
     labs.iter().copied().rfind(|lab| !changed(lab).is_empty())
 }
@@ -60,45 +53,17 @@ pub fn last_changed_lab<'a>(root: &Path, labs: &[&'a Lab], cache: &Path) -> Opti
 /// Returns whether the sources of `lab` are known to be the handout's original ones. The other
 /// arguments are those of [`find`].
 pub fn is_untouched(root: &Path, lab: &Lab, cache: &Path) -> bool {
-    unpack_original(root, cache).is_some() && last_changed_lab(root, &[lab], cache).is_none()
+    HandoutVersions::open(root, cache).is_some() && last_changed_lab(root, &[lab], cache).is_none()
 }
 
-/// Returns the folder with the original files, which is unpacked once for each archive.
-fn unpack_original(root: &Path, cache: &Path) -> Option<PathBuf> {
-    let archive = std::path::absolute(root.join(ORIGINAL_FILES_ARCHIVE)).ok()?;
-    let file = fs::metadata(&archive).ok()?;
-    let version = hash_of(&(&archive, file.len(), file.modified().ok()));
-    let folder = cache.join(format!("original-{version:x}"));
-    if !folder.is_dir() {
-        // Rename the finished folder, so that another `make` never sees a part of it.
-        let partial = folder.with_extension(std::process::id().to_string());
-        fs::create_dir_all(&partial).ok()?;
-        let tar = Command::new("tar").arg("-xzmof").arg(archive).current_dir(&partial).output();
-        if !tar.is_ok_and(|tar| tar.status.success()) || fs::rename(&partial, &folder).is_err() {
-            fs::remove_dir_all(partial).ok()?;
-        }
-    }
-    folder.is_dir().then_some(folder)
-}
-
-/// A handout as it is now, and as it was handed out.
-struct Handout<'a> {
-    root: &'a Path,
-    original: PathBuf,
-}
-
-impl Handout<'_> {
-    fn is_changed(&self, file: &Path) -> bool {
-        let [own, original] = [self.root, &self.original].map(|root| read_text(&root.join(file)));
-        own != original && !own.lines().eq(original.lines())
-    }
-
-    /// Returns the new and changed Rust files at or below `path`.
-    fn changed_sources(&self, path: &Path) -> Vec<PathBuf> {
-        let below = list_files_to_copy(&self.root.join(path), path, &|_| false).unwrap_or_default();
-        let is_source = |file: &PathBuf| file.extension().is_some_and(|kind| kind == "rs");
-        let sources = below.into_keys().chain([path.to_owned()]).filter(is_source);
-        sources.filter(|file| self.is_changed(file)).collect()
+impl HandoutVersions<'_> {
+    fn source_warnings(&self, lab: &Lab) -> Vec<String> {
+        let folder = Path::new(lab.solution_folder);
+        let has_script = self.root.join(folder).join("build.rs").exists();
+        let script =
+            has_script.then(|| format!("grading does not run {}/build.rs", folder.display()));
+        let sources = self.changed_sources(&folder.join("src"));
+        script.into_iter().chain(sources.iter().filter_map(|it| self.source_warning(it))).collect()
     }
 
     fn manifest_warnings(&self, lab: &Lab) -> Option<Vec<String>> {
@@ -124,11 +89,6 @@ impl Handout<'_> {
         let mut lines = text.lines().zip(1..);
         lines.find_map(|(line, number)| Some(format!("{name}:{number} {}", problem(line, depth)?)))
     }
-}
-
-fn read_text(file: &Path) -> String {
-    let bytes = fs::read(file).unwrap_or_default();
-    String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned()
 }
 
 /// Returns what grading will reject in a line of a file that is `depth` folders below `src`.

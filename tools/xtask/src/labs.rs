@@ -71,6 +71,21 @@ pub fn needed_for_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
     if labs.is_empty() { present().collect() } else { labs }
 }
 
+/// Returns the labs that the learner writes in the workspace at `root`, and whose solutions one of
+/// these programs contains or tests.
+pub fn learners_labs_used_by(root: &Path, programs: &[&str]) -> Vec<&'static Lab> {
+    let is_built = |lab: &&Lab| {
+        let mut own =
+            [&lab.suite].into_iter().chain(lab.programs).chain(lab.server_programs.last());
+        own.any(|name| programs.contains(name))
+    };
+    let built = course::LABS.iter().filter(is_built);
+    let used: Vec<_> = built.flat_map(|lab| lab.prerequisites().chain([lab])).collect();
+    let mut own = WorkspaceKind::of(root).learners_labs();
+    own.retain(|own| used.iter().any(|lab| lab.solution == own.solution));
+    own
+}
+
 /// Returns whether the sources of the suite in `folder` contain `name` as a string literal.
 fn defines_test(folder: &Path, name: &str) -> bool {
     let literal = format!("\"{name}\"");

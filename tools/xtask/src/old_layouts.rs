@@ -1,8 +1,31 @@
-//! Lets a Raft that was written in an older handout build in this workspace.
+//! Recognises labs that were written in an older handout, and lets such a Raft build here.
 //!
 //! Raft's storage, apply channel and status type are in the crate `raft-storage`. Older handouts
 //! had them as files of the crate `raft`, either in `src` or in `given`, and solutions from those
 //! handouts declare them as modules. A one-line file at each old path re-exports today's module.
+
+use std::path::Path;
+
+use course::Lab;
+
+/// The folders in which the oldest handouts of MapReduce had the code that is now in `src/given`.
+const OLD_PROVIDED_FOLDERS: [&str; 2] = ["given", "src/apps"];
+
+/// The folder of the student's own tests in the first release. An update leaves it in place.
+pub const OLD_MY_TESTS_FOLDER: &str = "tests/own-suite";
+
+/// Returns whether the handout at `root` was made by the first release. That release did not record
+/// the original files, so an update keeps the provided labs, in case the student has edited them.
+pub(crate) fn has_earlier_labs_of_first_release(root: &Path) -> bool {
+    root.join(OLD_MY_TESTS_FOLDER).join("src/lib.rs").exists()
+}
+
+/// Returns whether the crate of `lab` in `folder` still has the provided code of an older handout.
+/// An update leaves such a crate as it is, so it lacks today's provided files.
+pub(crate) fn has_own_provided_code(folder: &Path, lab: &Lab) -> bool {
+    let has = |path: &&str| folder.join(path).exists();
+    OLD_PROVIDED_FOLDERS.iter().any(has) && !lab.provided.iter().all(has)
+}
 
 /// The files in `src` that the oldest handouts provided. The folder `persister` held submodules.
 pub const FILES_PROVIDED_IN_SRC: [&str; 3] = ["apply.rs", "persister.rs", "persister"];

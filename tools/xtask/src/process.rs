@@ -17,11 +17,18 @@ pub(crate) struct Failure {
     pub(crate) code: u8,
     /// The error message, or `None` if another program has already explained the failure.
     message: Option<String>,
+    /// The lines to print last.
+    advice: Vec<String>,
 }
 
 impl Failure {
     pub(crate) fn new(code: u8, message: impl Display) -> Self {
-        Self { code, message: Some(message.to_string()) }
+        Self { code, message: Some(message.to_string()), advice: Vec::new() }
+    }
+
+    /// Adds lines that are printed last, unless the target recovers from the failure.
+    pub(crate) fn with_advice(self, advice: Vec<String>) -> Self {
+        Self { advice, ..self }
     }
 
     /// Returns a failure for a wrong command line.
@@ -34,6 +41,7 @@ impl Failure {
         if let Some(message) = self.message {
             print_to_stderr(format_args!("error: {message}"));
         }
+        self.advice.iter().for_each(print_to_stderr);
         self.code.into()
     }
 }
@@ -56,6 +64,7 @@ pub(crate) fn require_success(status: ExitStatus) -> Result {
         code => Err(Failure {
             code: code.and_then(|code| code.try_into().ok()).unwrap_or(1),
             message: None,
+            advice: Vec::new(),
         }),
     }
 }

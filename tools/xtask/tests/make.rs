@@ -16,7 +16,7 @@ use std::{
 
 use progress::{Build, CodeVersion, TestRecord};
 use tempfile::TempDir;
-use xtask::{files, reuse, targets};
+use xtask::{files, grading_warnings, reuse, targets};
 
 const WORKSPACE_MANIFEST: &str = r#"[workspace]
 members = ["raft"]
@@ -853,5 +853,149 @@ fn the_usual_settings_and_commands_of_cargo_do_no_harm() {
         ("true", "original in"),
     ] {
         workspace.assert_exit_code_and_output(0, &format!("{before} && make test-2A"), expected);
+    }
+}
+
+const ADAPTER: &str = "tests/suites/raft-suite/src/interface.rs";
+/// The start of the explanation for a Raft that the provided code cannot call.
+const RAFT_DIFFERS: &str = "Your crate raft differs from the interface that the tests require";
+
+/// Returns a handout with this `metadata`, whose suite uses Raft's constant `NAME` in [`ADAPTER`].
+fn handout_with_adapter(metadata: &str) -> Workspace {
+    let workspace = Workspace::new();
+    let suite = "[[bin]]\nname = 'raft-suite'\npath = 'tests/suites/raft-suite/src/main.rs'";
+    let manifest = format!("{WORKSPACE_MANIFEST}{suite}\n[workspace.metadata]\n{metadata}\n");
+    workspace.write("Cargo.toml", &manifest);
+    workspace.write("tests/suites/raft-suite/src/main.rs", "mod interface;\nfn main() {}\n");
+    workspace.write(ADAPTER, "const _: &str = raft::NAME;\n");
+    workspace.write("tests/suites/raft-tests/src/election.rs", "// a test\n");
+    workspace.write("tests/suites/my-tests/src/lib.rs", "// an example\n");
+    workspace.write("src/main.rs", "fn main() {}");
+    workspace.run_shell_command(0, "rm src/bin/raft-suite.rs && mkdir tools/grading");
+    pack_original_files(&workspace, "");
+    workspace
+}
+
+fn pack_original_files(workspace: &Workspace, more: &str) {
+    let pack = format!("tar czf tools/grading/given.tar.gz Cargo.toml raft tests {more}");
+    workspace.run_shell_command(0, &pack);
+}
+
+/// Runs the command that the last line with `fix:` in `printed` recommends.
+#[track_caller]
+fn apply_fix(workspace: &Workspace, printed: &str) {
+    let fix = printed.lines().rfind(|line| line.starts_with("fix: "));
+    let command = fix.and_then(|line| line.split('`').nth(1));
+    workspace.run_shell_command(0, command.unwrap_or_else(|| panic!("no fix in:\n{printed}")));
+}
+
+#[test]
+fn only_an_error_in_provided_code_is_blamed_on_the_interface() {
+    let workspace = handout_with_adapter("course = '2026'");
+    workspace.write("raft/src/lib.rs", "pub const NAME: u8 = 0;");
+    for line in ["make next LAB=3", &format!("{NEW_BUILD_LAYOUT_ENV} make test-3A")] {
+        let printed = workspace.run_shell_command(2, line);
+        let last = printed.rsplit_once("could not compile").expect("cargo has failed").1;
+        for text in [RAFT_DIFFERS, ADAPTER, "raft/README.md#the-interface", "your own code"] {
+            assert!(last.contains(text), "`{text}` is missing at the end of:\n{printed}");
+        }
+    }
+    // Cargo keeps the suite's errors from above while Raft itself does not compile.
+    workspace.write("raft/src/lib.rs", "pub const NAME: &str = 0;");
+    let in_lab = workspace.run_shell_command(2, "make next LAB=3");
+    workspace.add_raft_crate("raft", "right");
+    let added_test = "mod interface;\nfn main() { raft::no_such_function() }\n";
+    workspace.write("tests/suites/raft-suite/src/main.rs", added_test);
+    let in_added_test = workspace.run_shell_command(2, "make next LAB=3");
+    for printed in [in_lab, in_added_test] {
+        assert!(printed.contains("error[E") && !printed.contains("differs"), "{printed}");
+    }
+}
+
+#[test]
+fn a_future_that_is_not_send_is_left_to_the_compiler() {
+    let workspace = handout_with_adapter("lab = '2'");
+    workspace.write(ADAPTER, "fn call() -> Box<dyn Send> { Box::new(raft::call()) }\n");
+    pack_original_files(&workspace, "");
+    let call = "pub async fn call() { let _held = std::rc::Rc::new(0); async {}.await; }";
+    workspace.write("raft/src/lib.rs", call);
+    let printed = workspace.run_shell_command(2, "make test-2A");
+    assert!(printed.contains("`Send`") && !printed.contains("differs"), "{printed}");
+}
+
+#[test]
+fn a_provided_lab_that_does_not_compile_is_blamed_on_the_replaced_raft() {
+    let workspace = handout_with_adapter("lab = '4A'");
+    let program = "[[bin]]\nname = 'kvraft-suite'\npath = 'kvraft/src/lib.rs'\n";
+    workspace.run_shell_command(0, &format!("printf \"{program}\" >>Cargo.toml"));
+    workspace.write("kvraft/src/lib.rs", "fn main() { let _: &str = raft::NAME; }");
+    workspace.write("tests/suites/kvraft-suite/README.md", "");
+    pack_original_files(&workspace, "kvraft");
+    workspace.add_raft_crate("mine", "mine");
+    workspace.write("mine/src/lib.rs", "pub const NAME: u8 = 0;");
+    workspace.assert_exit_code_and_output(2, "make test-3A RAFT=mine", RAFT_DIFFERS);
+}
+
+#[test]
+fn runs_say_how_to_restore_an_adapter_but_accept_added_tests() {
+    let workspace = handout_with_adapter("course = '2022'");
+    workspace.write("raft/src/lib.rs", "pub const NAME: u8 = 0;");
+    workspace.write(ADAPTER, "const _: u8 = raft::NAME;\n");
+    let warning = format!("warning: {ADAPTER} has been changed");
+    for line in ["make next LAB=2", "make test-2A", "make shrink TEST=2A SEED=1"] {
+        workspace.assert_exit_code_and_output(0, line, &warning);
+    }
+    apply_fix(&workspace, &workspace.run_shell_command(0, "make explore-2A"));
+    workspace.assert_exit_code_and_output(2, "make test-2A", RAFT_DIFFERS);
+
+    workspace.add_raft_crate("raft", "right");
+    workspace.write("tests/suites/my-tests/src/lib.rs", "// my test\n");
+    workspace.write("tests/suites/raft-tests/src/election.rs", "// a test\n// my test\n");
+    let printed = workspace.run_shell_command(0, "make --silent test-2A");
+    let remarks = printed.lines().filter(|it| it.contains("grading") || it.contains("my-tests"));
+    let note = "note: grading ignores your changes to the tests in \
+                tests/suites/raft-tests/src/election.rs";
+    assert_eq!(remarks.collect::<Vec<_>>(), [note], "{printed}");
+}
+
+#[test]
+fn a_failed_build_ends_with_the_missing_file_and_how_to_restore_it() {
+    let workspace = handout_with_adapter("course = '2022'");
+    // Without its library, cargo even rejects Raft's manifest.
+    for file in [ADAPTER, "raft/src/lib.rs", "raft/Cargo.toml"] {
+        let printed = workspace.run_shell_command(2, &format!("rm {file} && make next LAB=2"));
+        let warning = printed.lines().rev().nth(2).unwrap_or_default();
+        assert!(warning.contains(&format!("{file} is missing")), "{printed}");
+        apply_fix(&workspace, &printed);
+    }
+    let printed = workspace.run_shell_command(0, "make next LAB=2");
+    assert!(!printed.contains("is missing"), "{printed}");
+}
+
+#[test]
+fn lab_1_may_move_a_program_or_have_an_older_layout() {
+    let workspace = handout_with_adapter("lab = '1'");
+    for file in ["src/lib.rs", "src/bin/mrworker.rs", "src/given/mod.rs"] {
+        workspace.write(&format!("mapreduce/{file}"), "// provided\n");
+    }
+    pack_original_files(&workspace, "mapreduce");
+    let (root, lab) = (&workspace.root, course::lab_named("1").expect("the lab exists"));
+    let warnings = || grading_warnings::find(root, &[lab], &root.join("target")).join("\n");
+    workspace.run_shell_command(0, "cd mapreduce/src && rm -r bin/mrworker.rs given");
+    for path in ["mapreduce/src/bin/mrworker.rs", "mapreduce/src/given"] {
+        assert!(warnings().contains(&format!("{path} is missing")), "{}", warnings());
+    }
+    workspace.write("mapreduce/src/bin/mrworker/main.rs", "");
+    workspace.write("mapreduce/given/mod.rs", "// older\n");
+    assert_eq!(warnings(), "");
+}
+
+#[test]
+fn the_section_about_each_interface_exists() {
+    for lab in &course::LABS {
+        let (page, anchor) = lab.interface_section.split_once('#').expect("it has an anchor");
+        let text = fs::read_to_string(repository_root().join(page)).expect("the page exists");
+        let mut headings = text.lines().filter_map(|line| line.strip_prefix("## "));
+        assert!(headings.any(|it| it.to_lowercase().replace(' ', "-") == anchor), "{lab:?}");
     }
 }

@@ -5,7 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use xtask::old_layouts;
+use course::MY_TESTS_FOLDER;
+use xtask::old_layouts::{self, OLD_MY_TESTS_FOLDER};
 
 use super::{
     merge,
@@ -15,10 +16,6 @@ use crate::{
     Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, editors, examples, remove_examples,
     rules::HAND_IN_PAGE, white_box,
 };
-
-/// The crate for the student's own tests, and its place in the first release.
-const MY_TESTS_FOLDER: &str = "tests/suites/my-tests";
-const OLD_MY_TESTS_FOLDER: &str = "tests/own-suite";
 
 /// The files that are the student's once they have been edited, because no build depends on them.
 const PERSONAL_FILES: [&str; 6] =

@@ -111,7 +111,8 @@ fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     }
 }
 
-/// Checks that a method that is `async` by mistake gets one error, which names that method.
+/// Checks that a method that is `async` by mistake gets one error, which names that method, and
+/// that the learner is sent to the interface.
 fn check_wrong_signature(workspace: &Workspace, lab: Lab) {
     let methods = SYNCHRONOUS_METHODS.iter().filter(|it| it.0 == lab.solution_crate_name());
     for (_, file, method) in methods {
@@ -122,6 +123,8 @@ fn check_wrong_signature(workspace: &Workspace, lab: Lab) {
         let output = workspace.command("make").arg(format!("test-{}", lab.parts()[0])).output();
         let errors = output_to_string(&output.expect("make can be started").stderr);
         assert_contains_all(&errors, &["due to 1 previous error", &format!("{method}(")]);
+        let blame = format!("Your crate {} differs", lab.solution_crate_name());
+        assert_contains_all(&errors, &[&blame, lab.course_table_entry().interface_section]);
         fs::write(&path, right).expect("it can be written");
     }
 }

@@ -7,7 +7,7 @@ use compatibility::{Release, releases};
 use protocol::course::Edition;
 use staff::handout::HandoutScope;
 use test_support::{assert_contains_all, includes_repetitions};
-use xtask::{cargo::Metadata, reuse::copy_compiled_crates};
+use xtask::{cargo::Metadata, grading_warnings, reuse::copy_compiled_crates};
 
 use crate::{
     commands::run_make,
@@ -45,6 +45,9 @@ fn check_release(workspace: &Workspace, release: Release) {
         }
         let printed = run(make_in(&workspace.reference).args(["update", &out]));
         assert_contains_all(&printed, &["kept your work in"]);
+        let labs: Vec<_> = edition.labs().collect();
+        let warnings = grading_warnings::find(folder.path(), &labs, &target);
+        assert_eq!(warnings, [""; 0], "the learner has changed only their own files");
 
         // The framework is now today's, which the shared folder has already compiled.
         let files = read_files_recursively(folder.path());

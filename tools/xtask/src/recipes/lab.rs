@@ -3,11 +3,14 @@
 use std::{env, ffi::OsString, fs, path::Path, process::Command};
 
 use course::{Edition, Lab, MY_TESTS_SUITE};
-use xtask::{grading_warnings, labs, workspace::WorkspaceKind};
+use xtask::{labs, workspace::WorkspaceKind};
 
 use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
-    build::{BuildConfiguration, BuiltPrograms, refuse_replacements, replacement_examples},
+    build::{
+        BuildConfiguration, BuiltPrograms, refuse_replacements, replacement_examples,
+        warn_about_grading,
+    },
     help::with_own_examples,
     process::{CommandRunExt, Failure, Result, print_to_stderr},
     request::MakeInvocation,
@@ -84,7 +87,6 @@ fn build_and_prepare_test_command(request: &MakeInvocation, part: &str) -> Resul
     }
     let options = test_options(request)?;
     note_provided_solutions(request, part);
-    warn_about_grading(part);
     let mut command = if request.is_on("ISOLATE") {
         isolated_test_command(request, part, more)?
     } else {
@@ -103,6 +105,7 @@ fn build_and_prepare_test_command(request: &MakeInvocation, part: &str) -> Resul
         }
         build_without_broken_labs(request, part, &names)?.lab_command("test")
     };
+    warn_about_grading(&suite_and_extra_programs(part, &[]));
     command.args(options);
     Ok(command)
 }
@@ -153,18 +156,6 @@ fn note_provided_solutions(request: &MakeInvocation, part: &str) {
             ours.iter().map(|lab| lab.solution).collect::<Vec<_>>().join(", "),
             replacement_examples(ours.into_iter())
         ));
-    }
-}
-
-/// Prints a line for each change that the tests of `part` use, but that grading refuses or ignores.
-pub(super) fn warn_about_grading(part: &str) {
-    let used = || labs_selected_by(part).flat_map(|lab| lab.prerequisites().chain([lab]));
-    let mut own = WorkspaceKind::current().learners_labs();
-    own.retain(|own| used().any(|lab| lab.solution == own.solution));
-    // This program is in a folder of its own below `target`.
-    let Ok(program) = env::current_exe() else { return };
-    for warning in grading_warnings::find(Path::new("."), &own, &program.with_file_name("")) {
-        print_to_stderr(format_args!("warning: {warning}"));
     }
 }
 
@@ -295,7 +286,6 @@ pub(crate) fn report_figure2_rules(request: &MakeInvocation) -> Result {
 pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
     let run = request.with_go_test_flags_translated()?.variables_as_options(&["RUN"]);
     note_provided_solutions(request, part);
-    warn_about_grading(part);
     if xtask::is_dry_run() {
         return refuse_replacements(request).and_then(|()| test(request, part));
     }
@@ -314,7 +304,7 @@ pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
 pub(crate) fn explore(request: &MakeInvocation, part: &str) -> Result {
     note_provided_solutions(request, part);
     let mut lab = BuildConfiguration::new(request)?
-        .build_programs(&suite_and_extra_programs(part, &["lab-search", "lab"]))?
+        .build_programs_for_run(&suite_and_extra_programs(part, &["lab-search", "lab"]))?
         .lab_command("explore");
     lab.args(request.variables_as_options(&["FAULTS", "SECONDS", "SEED", "JOBS"]))
         .args(&request.args);
@@ -348,7 +338,7 @@ pub(crate) fn play(request: &MakeInvocation) -> Result {
         )));
     }
     let mut lab = BuildConfiguration::new(request)?
-        .build_programs(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
+        .build_programs_for_run(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
         .lab_command("play");
     lab.args(request.variables_as_options(&["SEED", "SCHEDULE"]))
         .args(&request.args)
@@ -422,7 +412,8 @@ pub(crate) fn explain_server_behaviour(request: &MakeInvocation) -> Result {
             request.variables_as_options(&["TEST", "SEED"]),
         )
     };
-    let mut lab = BuildConfiguration::new(request)?.build_programs(&names)?.lab_command("why");
+    let mut lab =
+        BuildConfiguration::new(request)?.build_programs_for_run(&names)?.lab_command("why");
     lab.args(request.variables_as_options(&["SERVER", "AT", "NOT", "INDEX"]))
         .args(&request.args)
         .args(run)
@@ -435,7 +426,10 @@ pub(crate) fn shrink(request: &MakeInvocation) -> Result {
     let test = request.require("TEST", example)?;
     request.require("SEED", example)?;
     let mut lab = BuildConfiguration::new(request)?
-        .build_programs(&suites_for_test_and_extra_programs(request, &["lab-search", "lab"]))?
+        .build_programs_for_run(&suites_for_test_and_extra_programs(
+            request,
+            &["lab-search", "lab"],
+        ))?
         .lab_command("shrink");
     lab.args(request.variables_as_options(&["SEED", "SECONDS", "JOBS"]))
         .args(&request.args)
@@ -476,13 +470,13 @@ pub(crate) fn build_for_debugger(request: &MakeInvocation) -> Result {
 pub(crate) fn run_scenario(request: &MakeInvocation) -> Result {
     let build = BuildConfiguration::new(request)?;
     let mut lab = build
-        .build_programs(&playable_suite_and_extra_programs(&["lab"]))
+        .build_programs_for_run(&playable_suite_and_extra_programs(&["lab"]))
         .or_else(|failure| {
             if !matches!(WorkspaceKind::current(), WorkspaceKind::Course(_)) {
                 return Err(failure);
             }
             print_to_stderr("note: building only the scenarios of Raft");
-            build.build_programs(&suite_and_extra_programs("2", &["lab"]))
+            build.build_programs_for_run(&suite_and_extra_programs("2", &["lab"]))
         })?
         .lab_command("scenario");
     lab.args(request.variables_as_options(&["SEED", "OUT"]))

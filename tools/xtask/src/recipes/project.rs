@@ -129,7 +129,7 @@ fn all_labs_command(build: &BuildConfiguration, request: &MakeInvocation) -> Res
     let options = test_options(request)?;
     let mut names = all_suite_and_extra_programs(&["lab-search", "lab"]);
     names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
-    let mut lab = build.build_programs(&names)?.lab_command("test");
+    let mut lab = build.build_programs_for_run(&names)?.lab_command("test");
     let mut patterns = test_patterns(request, None, None);
     if patterns.is_empty() {
         let editions = match WorkspaceKind::current() {

@@ -1,7 +1,6 @@
 //! The targets for handing out, handing in and grading.
 
 use std::{
-    env,
     ffi::OsStr,
     path::Path,
     process::{Command, Stdio},
@@ -16,7 +15,7 @@ use xtask::{
 
 use super::{all_suite_and_extra_programs, suite_programs};
 use crate::{
-    build::{BuildConfiguration, BuiltPrograms},
+    build::{BuildConfiguration, BuiltPrograms, original_files_cache},
     process::{CommandRunExt, Failure, Result, print_to_stderr, require_success, start_failure},
     request::{MakeInvocation, format_option},
 };
@@ -82,8 +81,7 @@ fn assignment_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<A
         ));
         return Ok(listed);
     }
-    // As for the warnings of a test run, the original files are unpacked next to this program.
-    let cache = env::current_exe().unwrap_or_default().with_file_name("");
+    let cache = original_files_cache();
     if let Some(lab) = grading_warnings::last_changed_lab(Path::new("."), &all, &cache) {
         print_to_stderr(format_args!(
             "Handing in Lab {} ({}), the last that you have begun. LAB= selects another lab, or one part.",

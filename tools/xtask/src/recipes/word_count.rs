@@ -18,7 +18,7 @@ use crate::{
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     request.check_paths(&["CORPUS"])?;
     let build = BuildConfiguration::new(request)?;
-    let programs = build.build_programs(&["mrcoordinator", "mrsequential", "mrworker"])?;
+    let programs = build.build_programs_for_run(&["mrcoordinator", "mrsequential", "mrworker"])?;
     if xtask::is_dry_run() {
         return Ok(());
     }
