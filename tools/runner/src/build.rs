@@ -6,15 +6,20 @@ use std::{
     io,
     path::{Path, PathBuf},
     process::Stdio,
+    time::SystemTime,
 };
 
 use protocol::course::lab_of_crate;
 use tokio::{process::Command, task::spawn_blocking};
 use xtask::{
     cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
-    compiler_warnings, freshness,
+    compiler_warnings,
+    failed_build::FailedBuild,
+    freshness, grading_warnings, labs,
     recording::Recording,
 };
+
+use crate::output::print_note;
 
 /// Returns the programs that these suites need: the suites themselves, and the programs they start.
 pub fn programs_needed_by_suites<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
@@ -54,7 +59,7 @@ pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<BuiltPro
     let lock = reveal_hidden_changes(root).await;
     let recording = lock.as_ref().and_then(|_| Recording::start(root));
     let command = cargo_command(root, &cargo_build_arguments(programs));
-    let Some(messages) = build_and_return_messages(command).await? else { return Ok(None) };
+    let Some(messages) = build_and_advise(command, root, programs).await? else { return Ok(None) };
     let Some(folder) = folder_of_executables(&messages) else { return Ok(None) };
     if let Some(recording) = recording {
         recording.finish(&folder, programs);
@@ -130,7 +135,7 @@ pub async fn build_for_debugger(
             command.arg(format!("--config=profile.dev.package.{name}.opt-level=0"));
         }
     }
-    build_and_return_folder(command).await
+    Ok(build_and_advise(command, root, programs).await?.as_deref().and_then(folder_of_executables))
 }
 
 /// Cargo's output for a build that failed.
@@ -184,6 +189,27 @@ fn cargo_command(root: &Path, arguments: &[&str]) -> Command {
 /// Runs a build and returns the folder of its executables.
 async fn build_and_return_folder(command: Command) -> io::Result<Option<PathBuf>> {
     Ok(build_and_return_messages(command).await?.as_deref().and_then(folder_of_executables))
+}
+
+/// Like [`build_and_return_messages`], but ends with the same warnings and advice as `make`.
+async fn build_and_advise(
+    command: Command,
+    root: &Path,
+    programs: &[&str],
+) -> io::Result<Option<Vec<u8>>> {
+    let started = SystemTime::now();
+    let messages = build_and_return_messages(command).await?;
+    // If a manifest is broken, the build itself has reported that.
+    let Ok(workspace) = Metadata::query_in_folder(root) else { return Ok(messages) };
+    let cache = workspace.target_dir.join("xtask");
+    let lines = if messages.is_some() {
+        grading_warnings::find(root, &labs::learners_labs_used_by(root, programs), &cache)
+    } else {
+        let files_with_errors = compiler_warnings::files_with_errors(&workspace.build_dir, started);
+        FailedBuild { root, programs, replaced: &[], files_with_errors }.explain(&cache)
+    };
+    lines.iter().for_each(|line| print_note(line));
+    Ok(messages)
 }
 
 fn folder_of_executables(messages: &[u8]) -> Option<PathBuf> {
