@@ -21,7 +21,10 @@ use runner::{
     output::{print_line, print_note},
     suites,
 };
-use xtask::{assignment::Assignment, workspace::WorkspaceKind};
+use xtask::{
+    assignment::Assignment, grading_warnings, original_files::HandoutVersions,
+    workspace::WorkspaceKind,
+};
 use zip::{ZipWriter, write::SimpleFileOptions};
 
 use super::{
@@ -127,19 +130,25 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         submission.files.extend([course::label(&labs)]);
     }
     replace(&archive, &zip_files(&submission.files)?)?;
-    print_line(&output::describe_archive(&archive, &submission, &submission.built_labs(&labs)))?;
+    let built = submission.built_labs(&labs);
+    let warnings = collect_warnings(&workspace, &given, &submission, &built);
+    let advice = match (options.only_archive, &warnings) {
+        (false, _) => "this file will now be built and graded",
+        (true, None) => "hand in this file",
+        (true, Some(_)) => "this file may not compile in grading; see the warnings below",
+    };
+    print_line(&output::describe_archive(&archive, advice, &submission, &built))?;
     if !handout::is_handout(&workspace) {
         print_note(REFERENCE_SOLUTION_NOTE);
     }
-    let risks = output::describe_build_risks(&submission);
-    risks.iter().for_each(|risks| print_note(risks));
+    warnings.iter().for_each(|warnings| print_note(warnings));
     if options.only_archive {
-        return Ok(if risks.is_some() { FAILED } else { PASSED });
+        return Ok(if submission.build_risks.is_empty() { PASSED } else { FAILED });
     }
     given.download_crates(&workspace);
     // Grade the archive with the `lab grade` call that the course will make.
     let call = options::Options {
-        submission: Some(archive),
+        submission: Some(archive.clone()),
         lab: scope.assignment.unambiguous_names(),
         policy,
         out: Some(options.out.join("reports")),
@@ -150,7 +159,22 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         student_workspace: Some(workspace),
         ..options::Options::default()
     };
-    grade_archive(&call, risks.as_deref())
+    grade_archive(&call, &archive, warnings.as_deref())
+}
+
+/// Returns a warning for each reason why the archive of `labs` may not compile, or `None` if there
+/// is none. They include the warnings about source files that a run of the tests prints.
+fn collect_warnings(
+    workspace: &Path,
+    given: &OriginalWorkspace,
+    submission: &Submission,
+    labs: &[handout::Lab],
+) -> Option<String> {
+    let versions = HandoutVersions { root: workspace, original: given.folder().to_owned() };
+    let labs: Vec<_> = labs.iter().map(|lab| lab.course_table_entry()).collect();
+    let risks = submission.build_risks.iter().map(|risk| format!("warning: {}", risk.message));
+    let all: Vec<_> = risks.chain(grading_warnings::find_in_sources(&versions, &labs)).collect();
+    (!all.is_empty()).then(|| all.join("\n"))
 }
 
 /// Prints the names in a policy's setting `labs`, and returns the exit code.
@@ -161,17 +185,20 @@ fn print_labs_of_policy(policy: Option<&Path>) -> io::Result<u8> {
     }
 }
 
-/// Grades the archive and prints its points. `risks` are the reasons why it may not compile.
-fn grade_archive(call: &options::Options, risks: Option<&str>) -> io::Result<u8> {
+/// Grades the archive and prints its points. `warnings` are the reasons why it may not compile.
+fn grade_archive(
+    call: &options::Options,
+    archive: &Path,
+    warnings: Option<&str>,
+) -> io::Result<u8> {
     let code = Invocation::new(call).map_or_else(report_usage_error, |order| order.run())?;
     if let Some(out) = call.out.as_ref().filter(|_| [PASSED, FAILED].contains(&code)) {
         let grade = read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?;
         print_line(&output::describe_points(&grade))?;
-        match risks {
-            Some(risks) if grade.build.error().is_some() => print_note(risks),
-            Some(_) => print_line("the archive compiles in grading, so you can hand it in")?,
-            None => {}
+        if let Some(warnings) = warnings.filter(|_| grade.build.error().is_some()) {
+            print_note(warnings);
         }
+        print_line(&output::describe_build(archive, &grade.build))?;
         print_line(&format!(
             "a preview of your report: {}",
             out.join(STUDENT_PAGE_PATH).display()

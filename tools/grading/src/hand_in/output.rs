@@ -4,31 +4,34 @@ use std::path::Path;
 
 use handout::Lab;
 use itertools::Itertools;
+use protocol::course::MY_TESTS_FOLDER;
 
 use crate::{
     report::verdict_line,
-    result::{Grade, Status},
+    result::{BuildOutcome, Grade, Status},
     student_files::source_folder,
     submission::Submission,
     text::{self, first_line, strip_control_characters},
 };
 
-/// Lists what the archive contains, and what was left out and why.
-pub(super) fn describe_archive(archive: &Path, submission: &Submission, labs: &[Lab]) -> String {
+/// Lists what the archive contains, and what was left out and why. `advice` follows its name.
+pub(super) fn describe_archive(
+    archive: &Path,
+    advice: &str,
+    submission: &Submission,
+    labs: &[Lab],
+) -> String {
     let files = &submission.files;
     let bytes: usize = files.values().map(Vec::len).sum();
     let kilobytes = bytes.div_ceil(1 << 10);
     let contents: String = files.keys().map(|path| format!("  {}\n", path.display())).collect();
-    let notes: String = submission.notes.iter().map(|note| format!("  {note}\n")).collect();
+    // The student's own tests are meant to be edited.
+    let notes = submission.notes.iter().filter(|note| !note.starts_with(MY_TESTS_FOLDER));
+    let notes: String = notes.map(|note| format!("  {note}\n")).collect();
     let given: String =
         submission.given.iter().map(|path| format!("{}, ", path.display())).collect();
     let folders =
         labs.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
-    let advice = if submission.build_risks.is_empty() {
-        "hand in this file"
-    } else {
-        "this file may not compile in grading; see the warnings below"
-    };
     format!(
         "{}: {advice}. It contains these files ({kilobytes} KB):\n{contents}\
          Left out:\n{notes}  {given}everything outside {folders}: the course uses its own copies",
@@ -36,10 +39,15 @@ pub(super) fn describe_archive(archive: &Path, submission: &Submission, labs: &[
     )
 }
 
-/// Returns a warning for each reason why the archive may not compile, or `None` if there is none.
-pub(super) fn describe_build_risks(submission: &Submission) -> Option<String> {
-    let mut lines = submission.build_risks.iter().map(|risk| format!("warning: {}", risk.message));
-    Some(lines.join("\n")).filter(|text| !text.is_empty())
+/// Says whether to hand in the archive, after grading has tried to build it.
+pub(super) fn describe_build(archive: &Path, build: &BuildOutcome) -> String {
+    let advice = match build {
+        BuildOutcome::Done => "hand in this file, which compiles in grading",
+        BuildOutcome::Failed(_) => "this file does not compile in grading, so fix the errors first",
+        BuildOutcome::Refused(_) => "the course would refuse this file, for the reason above",
+        BuildOutcome::Unfinished => "the build did not finish, so run this command again",
+    };
+    format!("{}: {advice}", archive.display())
 }
 
 /// Lists the points of each part, with the first line of each failed test's message, and the

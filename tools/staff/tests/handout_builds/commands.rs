@@ -85,7 +85,10 @@ pub(super) fn check_commands_on_failed_test(
 /// crates and the framework. Its two builds, with and without the submission, must not share Raft.
 pub(super) fn check_hand_in_of_unwritten_raft(workspace: &Workspace) {
     let started = SystemTime::now();
-    assert_contains_all(&run_make(workspace, 2, &["hand-in"]), &["2A       0 of 3"]);
+    let printed = run_make(workspace, 2, &["hand-in"]);
+    let (before, after) = printed.rsplit_once("2A       0 of 3").expect(&printed);
+    let advice = "hand in this file";
+    assert!(!before.contains(advice) && after.contains(advice), "{printed}");
     let build = workspace.folder.join("target/hand-in/target/debug");
     let files = list_files_to_copy(&build, Path::new(""), &|_| false).expect("it can be listed");
     let times_compiled = |name: &str| {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use test_support::output_to_string;
+use test_support::{assert_contains_all, output_to_string};
 
 /// A policy that gives points by part. One run in three has a hidden seed, and one test is the
 /// staff's own.
@@ -40,15 +40,17 @@ fn hand_in(handout: &TempDir) -> Output {
 }
 
 /// The archive contains only the graded files, and the student is told about the others, here a
-/// text file and an edited test.
+/// text file and an edited test. The student's own tests get no remark.
 #[test]
 fn the_archive_has_only_graded_files() {
     let handout = create_lab_2_handout();
     let here = handout.path().join("lab");
     fs::write(here.join("raft/src/notes.txt"), "to do").expect("a file can be written");
-    let test = here.join("tests/suites/raft-suite/src/lib.rs");
-    fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n")
-        .expect("the test owns it");
+    for suite in ["raft-suite", "my-tests"] {
+        let test = here.join(format!("tests/suites/{suite}/src/lib.rs"));
+        fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n")
+            .expect("the test owns it");
+    }
     let output = hand_in(&handout);
     let printed = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{printed}{}", output_to_string(&output.stderr));
@@ -185,9 +187,19 @@ fn a_test_run_warns_of_changes_that_grading_ignores() {
         "raft/Cargo.toml asks for rand 0.8, but grading uses rand 0.10",
         "raft/Cargo.toml adds the crate rayon, but grading will refuse code that uses it",
         "raft/src/fast.rs:2 uses or allows `unsafe`, which grading forbids outside unit tests",
-        "labrpc/src/lib.rs has been changed, but grading uses the provided code",
+        "labrpc/src/lib.rs has been changed, but grading uses the provided code\n\
+         fix: restore that code with `tar -xzmof tools/grading/given.tar.gz labrpc/src/lib.rs`, \
+         and make your own code work with it",
     ];
-    assert_eq!(warnings(), expected);
+    assert_eq!(warnings(), expected.map(|text| format!("warning: {text}")));
+
+    // `--only-archive` repeats the warnings about source files.
+    edit("raft/Cargo.toml", "rand = '0.8'\nrayon = '1'", "rand.workspace = true");
+    edit("tests/suites/raft-suite/src/interface.rs", "fn kill(", "fn stop(");
+    let output = hand_in(&handout);
+    let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
+    let edited = "raft-suite/src/interface.rs and labrpc/src/lib.rs have been changed";
+    assert_contains_all(&printed, &["this file may not compile", expected[2], edited]);
 }
 
 /// `make hand-in` asks in this way what a policy names.
