@@ -204,8 +204,11 @@ impl<Req, Resp> ClientEnd<Req, Resp> {
     #[must_use]
     pub fn with_own_connections(self) -> Self {
         #[cfg(feature = "tcp")]
-        if let Transport::Real(crate::tcp::Transport::Tcp(link)) = &self.end.0 {
-            let end = crate::tcp::Transport::Tcp(link.unconnected_copy()).into();
+        if let Transport::Real { transport, is_lenient } = &self.end.0
+            && let crate::tcp::Transport::Tcp(link) = transport
+        {
+            let transport = crate::tcp::Transport::Tcp(link.unconnected_copy());
+            let end = End(Transport::Real { transport, is_lenient: *is_lenient });
             return ClientEnd { end, ..self };
         }
         self
