@@ -188,7 +188,8 @@ fn a_timeout_report_mentions_workers_that_never_exit() {
     let grade = rig.grade();
     assert_all_failed(&grade, "hang");
     let reason = "all tasks are done, but 3 workers have not ended";
-    assert!(first_failure_message(&grade).ends_with(reason), "{}", first_failure_message(&grade));
+    let first_line = first_failure_message(&grade).lines().next().unwrap_or_default().to_owned();
+    assert!(first_line.ends_with(reason), "{}", first_failure_message(&grade));
     let page = std::fs::read_to_string(rig.reports_folder().join("for-students/grade.html"))
         .expect("a page");
     assert!(page.contains(reason), "{page}");

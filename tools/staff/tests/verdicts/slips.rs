@@ -26,7 +26,6 @@ const ISOLATED_SLIPS: [&str; 6] =
     ["exit", "abort", "recursion", "large-array", "allocation", "loop"];
 
 #[test]
-
 fn a_slip_is_reported_with_its_event_and_then_its_line() {
     if !includes_repetitions() {
         return;
