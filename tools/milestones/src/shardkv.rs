@@ -120,6 +120,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                             source.",
                 tests: &["TestLaggingDestination4B"],
             },
+            Rule {
+                id: "shard-old-configuration-ignored",
+                purpose: Purpose::Safety,
+                statement: "A configuration that reaches a group's log a second time changes \
+                            nothing.",
+                tests: &["TestOldConfiguration4B"],
+            },
         ],
     },
     Milestone {

@@ -12,6 +12,7 @@ use crate::{
 };
 
 pub(crate) const CASES: &[Case] = cases! {
+    "4B" Extra "TestOldConfiguration4B" old_configuration_4b "Test: a restarted group does not go back to an old configuration";
     "4B" Extra "TestShortLog4B" short_log_4b "Test: every server of a group trims its log";
     "4B" Extra "TestRestartInTransfer4B" restart_in_transfer_4b "Test: both groups restart from snapshots during a transfer";
     "4B" Extra "TestLeaderFromSnapshot4B" leader_from_snapshot_4b "Test: a server learns of a transfer from its leader's snapshot";
@@ -33,6 +34,36 @@ const RAFT_STATE_BYTES_MAX: usize = 2000;
 pub(super) const ALWAYS_SNAPSHOT: Option<usize> = Some(1);
 /// The length of a value that is much larger than all other state of a group.
 const LARGE_VALUE_BYTES: usize = 10_000;
+
+/// Goal: a group never goes back to an old configuration.
+/// Method: a group gains a shard and a write, and restarts without a snapshot. Its new leader
+/// cannot commit at first, so it still seems to be in configuration 0, and may submit the next one.
+/// The groups are separated, so that no repeated transfer can be to blame.
+/// Error: a configuration's number is not checked when its entry is applied.
+async fn old_configuration_4b(sim: Sim) {
+    // Long enough for a leader to stop waiting for its no-op, and to ask the controller.
+    let hold_time = 3 * WATCH_TIME;
+    let (stage, _) = Stage::start(&sim, 2, None).await;
+    stage.move_to(B).await;
+    stage.put("new").await;
+    sleep(WATCH_TIME).await;
+    stage.separate_groups();
+    stage.restart(B);
+    let leader = stage.leader(B).await;
+    stage.set_commits_held(B, leader, true);
+    sleep(hold_time).await;
+    stage.set_commits_held(B, leader, false);
+    stage.story.add(format!(
+        "Its new leader could commit nothing for {hold_time:?}, so it could not apply its log, and \
+         had time to submit configuration 1 again."
+    ));
+    sleep(WATCH_TIME).await;
+    // If a key that never moved is lost too, the restart has failed for some other reason.
+    stage.expect(stage.keys[B], OLD).await;
+    stage.story.add("The group still served a key that it had always owned.");
+    stage.judge_presence(stage.key, "new").await;
+    stage.cfg.end();
+}
 
 /// Goal: every server of a group takes snapshots.
 /// Method: a client writes ten times as much as the log may hold.
