@@ -4,7 +4,7 @@ use milestones::{Milestone, Purpose, Rule, milestones_of};
 use progress::{extra_tests_id, official_tests_id};
 use protocol::{
     JudgedRule, Judgement, TestCase, TestKind,
-    course::{Lab, Step, lab_of_part},
+    course::{Lab, Step, is_my_test, lab_of_part},
 };
 use runner::suites;
 
@@ -118,14 +118,15 @@ fn tests_of_rule(step: &Step, rule: &Rule) -> Option<Vec<TestCase>> {
 }
 
 /// Returns the extra tests that `lab test` runs after the step's official tests, except those of
-/// rules. A step without guidance has no rules, and requires only its official tests.
+/// rules and the learner's own. A step without guidance has no rules, and requires only its
+/// official tests.
 fn other_quick_tests(step: &Step) -> Vec<TestCase> {
     let of_rules = rules_of(step.lab()).filter_map(|(place, rule)| tests_of_rule(place.step, rule));
     let of_rules: Vec<_> = of_rules.flatten().collect();
     let has_rules = milestones_of(step).iter().any(|milestone| !milestone.rules.is_empty());
     let mut tests = if has_rules { suites::cases() } else { Vec::new() };
     tests.retain(|case| case.early && !is_official(case) && !of_rules.contains(case));
-    tests.retain(|case| step.contains_test(case.part, case.name));
+    tests.retain(|case| step.contains_test(case.part, case.name) && !is_my_test(case.name));
     tests
 }
 

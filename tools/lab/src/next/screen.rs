@@ -42,7 +42,9 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     text += &checklist(step, index, |milestone| checker.mark_of(step, milestone));
     text += &reuse_note(checker);
     // In the open milestone, a situation may fail to come about only because code is missing.
-    text += &remarks(checker, |place| place.step == step && place.index < index);
+    text += &unchecked_rules(checker, |place| place.step == step && place.index < index);
+    // A learner may finish a step at once, so the advice of earlier steps has to be shown too.
+    text += &tolerated_failures(checker, |place| place.order() < stop.unmet.place.order());
     // Until all rules of a part hold, its messages may still lack fields.
     if stop.outcome != Outcome::NotBegun && !stop.unmet.requirement.subject.is_rule() {
         text += &referee_note(checker, step);
@@ -229,6 +231,11 @@ fn heading(unmet: &Unmet) -> String {
 
 /// Lists the rules of some milestones that were not checked, and the tolerated failures.
 pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
+    unchecked_rules(checker, &is_shown) + &tolerated_failures(checker, &is_shown)
+}
+
+/// Lists the rules of some milestones that were not checked.
+fn unchecked_rules(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
     let mut text = String::new();
     let shown: Vec<_> = checker.unchecked.iter().filter(|it| is_shown(it.place)).collect();
     for alike in
@@ -242,6 +249,12 @@ pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> St
         let each = if tests.len() > 1 { "Each of " } else { "" };
         text += &wrapped(&format!("{each}{} {}", tests.join(", "), alike[0].reason));
     }
+    text
+}
+
+/// Describes the advice of some milestones that is not followed, and all missed deadlines.
+fn tolerated_failures(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
+    let mut text = String::new();
     for unmet in &checker.tolerated {
         let story = failed_check_in_brief(unmet);
         match unmet.broken_rule() {

@@ -63,6 +63,11 @@ impl SavedResults {
         }
     }
 
+    /// Removes the record of a test, if it has one.
+    pub(crate) fn remove_record(&self, step: &Step, case: &TestCase) {
+        TestRecord::read(&self.root, step, case.part, case.name).remove(&self.root, step).ok();
+    }
+
     /// Remembers the seed of a run that has failed, or forgets the seed of one that has passed.
     pub(crate) fn save_run(&self, step: &Step, job: &Job, outcome: &JobOutcome) {
         // With `--strict`, a warning ends an official test, which might have passed without it.

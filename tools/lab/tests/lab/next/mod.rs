@@ -82,6 +82,31 @@ fn a_test_that_cannot_check_the_design_gets_no_further_seeds() {
 }
 
 #[test]
+fn tests_for_the_reference_or_by_the_learner_leave_nothing_unchecked() {
+    let workspace = Workspace::new(true);
+    workspace.edit(RAFT, &source("TestInside2D:*", "fail"));
+    workspace.expect(1, "next 2D");
+    let other_design = source("TestInside2D:*", "skip_for_design");
+    workspace.edit(RAFT, &(other_design + &source("TestMine2D:*", "fail")));
+    let screen = workspace.expect(0, "next 2D");
+    assert!(screen.contains("milestones reached") && !screen.contains("checked"), "{screen}");
+    assert_eq!(workspace.seeds_of("TestMine2D"), [0; 0]);
+    workspace.edit(RAFT, &source("TestOther2D:*", "skip_for_design"));
+    assert_contains_all(&workspace.expect(0, "next 2D"), &["not fully checked", "`TestOther2D`"]);
+}
+
+#[test]
+fn advice_is_still_shown_when_its_part_is_finished() {
+    let workspace = Workspace::new(true);
+    let ignored = source("TestLostHeartbeat2A:*", "fail");
+    workspace.edit(RAFT, &(ignored + &source("*2B:*", "todo")));
+    assert_contains_all(
+        &workspace.expect(0, "next 2"),
+        &["milestones reached\nPart 2B", "The advice `timeout-outlasts-lost-heartbeat` is not"],
+    );
+}
+
+#[test]
 fn a_skipped_official_test_is_not_called_a_pass() {
     let workspace = Workspace::new(true);
     workspace.edit(RAFT, &source("TestFirst2A:*", "skip"));

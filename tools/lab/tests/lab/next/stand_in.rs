@@ -155,13 +155,16 @@ impl Workspace {
 }
 
 /// Returns the tests of all rules of a lab, and for each part two official tests and an extra one.
+/// Part 2D also has a white-box test and one of the learner's own.
 fn listing(lab: &Lab, real_clock: bool) -> TestListing {
     let mut tests = Vec::new();
     for step in lab.steps() {
         let rules = milestones_of(step).iter().flat_map(|milestone| milestone.rules);
         let extra = rules.flat_map(|rule| rule.tests).map(|name| (*name, TestKind::Extra));
         let official = ["TestFirst", "TestSecond"].map(|name| (name, TestKind::Official));
-        for (name, kind) in extra.chain(official).chain([("TestOther", TestKind::Extra)]) {
+        let of_2d = ["TestInside", "TestMine"].into_iter().filter(|_| step.name == "2D");
+        let others = of_2d.chain(["TestOther"]).map(|name| (name, TestKind::Extra));
+        for (name, kind) in extra.chain(official).chain(others) {
             let (name, early) = (&*format!("{name}{}", step.name).leak(), kind == TestKind::Extra);
             let part = step.name;
             tests.push(TestCase {
@@ -172,7 +175,7 @@ fn listing(lab: &Lab, real_clock: bool) -> TestListing {
                 kind,
                 real_clock,
                 early,
-                white_box: false,
+                white_box: name.starts_with("TestInside"),
             });
         }
     }
