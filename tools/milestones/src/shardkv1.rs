@@ -165,8 +165,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "Late and repeated steps do no harm",
         task: "Let groups recognise repeated and late steps, also after a restart from a snapshot. \
-               The controller must complete its change although any one reply is lost. If it gives \
-               up on a slow group, init_controller must complete the change.",
+               The controller must complete its change although any one reply is lost, or a group \
+               is slow.",
         section: "late-and-repeated-steps-do-no-harm",
         rules: &[
             Rule {

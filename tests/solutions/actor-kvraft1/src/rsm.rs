@@ -19,7 +19,8 @@ pub trait StateMachine: Send + 'static {
     /// Executes one committed command. The course calls this `DoOp`.
     fn apply(&mut self, command: Self::Command) -> Self::Output;
 
-    /// Appends the whole state to `out`, for example with `labgob::encode_into(&state, out)`.
+    /// Appends the whole state to `out`, for example with
+    /// `labgob::encode_into(&state, out).expect("the state can be encoded")`.
     fn snapshot(&self, out: &mut Vec<u8>);
 
     /// Replaces the whole state with one that `snapshot` has written. The caller wraps those bytes
