@@ -325,7 +325,9 @@ fn a_moved_or_copied_workspace_is_rebuilt_once() {
     }
 }
 
-/// In a handout, `cargo test` builds all test programs, and the first of them then calls `make`.
+/// The first `make` in a moved workspace deletes the suites that were built in the old folder. It
+/// must keep the test programs in `target/debug/deps`, because in a handout `cargo test` builds all
+/// of them first, and then runs one that calls `make` while the others have yet to run.
 #[test]
 fn a_move_removes_outdated_suites_but_not_the_programs_of_cargo_test() {
     let workspace = Workspace::new();

@@ -29,7 +29,8 @@ pub struct StartArgs {
 /// through which the cluster manages it.
 pub type Boot<S> = fn(StartArgs) -> (S, ServerControls);
 
-/// A type in which a [`Group`] can hold its servers.
+/// Shorthand for the bounds that [`Group`] requires of its server type. Every type that meets them
+/// implements this trait.
 pub trait Server: Clone + Send + Sync + 'static {}
 
 impl<S: Clone + Send + Sync + 'static> Server for S {}

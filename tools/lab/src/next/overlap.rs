@@ -23,8 +23,9 @@ use crate::running::{
 /// The time between the starts of two runs that are not needed yet. A run needs the CPU mostly at
 /// its start.
 const START_INTERVAL: Duration = Duration::from_millis(100);
-/// A run is started early only while the machine has at most this many runnable threads per core.
-/// Workers that poll without a pause would otherwise starve each other.
+/// The load, in runnable threads per core, above which no run is started before its result is
+/// needed. A learner's MapReduce workers may ask for tasks in a busy loop, and many such runs at
+/// once would leave each other too little CPU time to meet the tests' deadlines.
 const RUNNABLE_THREADS_PER_CORE_MAX: usize = 5;
 
 /// A test and a seed.
