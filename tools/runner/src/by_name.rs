@@ -40,7 +40,7 @@ macro_rules! official {
         #[test]
         fn every_official_test_can_be_called_by_its_name() {
             let here = [$($(($part, stringify!($name)),)+)+];
-            $crate::by_name::assert_lists_official_tests($program, &here);
+            $crate::by_name::assert_lists_official_tests($program, file!(), &here);
         }
     };
 }
@@ -74,9 +74,9 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     }
 }
 
-/// Panics unless `here` lists exactly the program's official tests. In a handout, a suite that the
-/// editions share lists only those of the handout's edition.
-pub fn assert_lists_official_tests(program: &str, here: &[(&str, &str)]) {
+/// Panics unless `here`, the list in `file`, has exactly the program's official tests. In a
+/// handout, a suite that the editions share lists only those of the handout's edition.
+pub fn assert_lists_official_tests(program: &str, file: &str, here: &[(&str, &str)]) {
     let here: Vec<(&str, String)> = here
         .iter()
         .map(|(part, identifier)| (*part, test_name_from_identifier(identifier)))
@@ -92,10 +92,21 @@ pub fn assert_lists_official_tests(program: &str, here: &[(&str, &str)]) {
     let official = cases.iter().filter(|case| case.kind == TestKind::Official);
     let there: Vec<(&str, String)> =
         official.map(|case| (case.part, case.name.to_owned())).collect();
-    assert_eq!(
-        here, there,
-        "the tests listed in `official!` (left) differ from the suite's (right)"
+    let (missing, surplus) = (names_only_in(&there, &here), names_only_in(&here, &there));
+    assert!(
+        missing.is_empty() && surplus.is_empty(),
+        "edit the list of official tests in {file}: add {missing:?}, and remove {surplus:?}"
     );
+    for (listed, expected) in here.iter().zip(&there) {
+        assert_eq!(listed, expected, "{file} (left) must list the tests in the suite's order");
+    }
+    assert_eq!(here.len(), there.len(), "{file} (left) or the suite lists a test twice");
+}
+
+/// Returns `part/name` for each of `tests` that is not among `others`.
+fn names_only_in(tests: &[(&str, String)], others: &[(&str, String)]) -> Vec<String> {
+    let unmatched = tests.iter().filter(|test| !others.contains(test));
+    unmatched.map(|(part, name)| format!("{part}/{name}")).collect()
 }
 
 /// Converts a Rust identifier to the test's name, by replacing underscores with spaces.
