@@ -84,15 +84,19 @@ pub(crate) fn describe_test_thread_location(samples: &[Backtrace]) -> StallRepor
     StallReport { test, places: describe_frames(&places), tasks: Vec::new() }
 }
 
-/// Returns the first sample without the calls that return between samples, so that it begins in the
-/// function that has the loop. That is the outermost function whose line differs between samples.
+/// Returns the most frequent sample without the calls that return between samples, so that it
+/// begins in the function that has the loop. That is the outermost function whose line differs
+/// between samples. A single sample is not enough, because the compiler attributes some of a loop's
+/// instructions to lines outside it.
 fn frames_from_loop(samples: Vec<Vec<SourceLine>>) -> Vec<SourceLine> {
     let Some(first) = samples.first() else { return Vec::new() };
     let shared = |other: &Vec<SourceLine>| {
         first.iter().rev().zip(other.iter().rev()).take_while(|(one, other)| one == other).count()
     };
     let kept = samples.iter().map(shared).min().unwrap_or_default() + 1;
-    first[first.len().saturating_sub(kept)..].to_vec()
+    let outer: Vec<_> = samples.iter().map(|it| &it[it.len().saturating_sub(kept)..]).collect();
+    let count = |sample: &&[SourceLine]| outer.iter().filter(|other| *other == sample).count();
+    outer.iter().copied().rev().max_by_key(count).unwrap_or_default().to_vec()
 }
 
 /// Returns a sentence for each frame of a running thread, innermost first.
@@ -282,6 +286,7 @@ mod tests {
         };
         assert_eq!(lines_shown(&[&[1, 10, 21, 30], &[11, 21, 30], &[5, 22, 30]]), [21, 30]);
         assert_eq!(lines_shown(&[&[1, 10, 30], &[1, 10, 30]]), [1, 10, 30]);
+        assert_eq!(lines_shown(&[&[20, 30], &[10, 22, 30], &[22, 30]]), [22, 30]);
     }
 
     #[test]
