@@ -2,7 +2,7 @@
 
 use milestones::{Purpose, Rule, milestones_of};
 use progress::{Mark, Outcome, checklist, lab_heading};
-use protocol::{FailureKind, TestCase, course::Step, shell::variables_for_make_command};
+use protocol::{Clock, FailureKind, TestCase, course::Step, shell::variables_for_make_command};
 use runner::{
     failure::is_todo_panic,
     output::{indented, wrap},
@@ -59,13 +59,26 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     if stop.outcome == Outcome::NotBegun {
         text += &new_task(&stop.unmet);
     } else if stop.may_be_unwritten {
-        text += "This milestone is new, so the failure may only show that its code is missing.\n";
+        if can_be_due_to_missing_code(&stop.unmet.run) {
+            text +=
+                "This milestone is new, so the failure may only show that its code is missing.\n";
+        }
         text += &failed_check(checker, &stop.unmet);
         text += &format!("task:   {}\n", section(stop.unmet.place));
     } else {
         text += &failed_check(checker, &stop.unmet);
     }
     text + "then:   " + &make_next(checker, step)
+}
+
+/// Returns whether missing code can cause the run's failure. It neither stops the virtual clock nor
+/// ends the process.
+fn can_be_due_to_missing_code(JobOutcome { record, .. }: &JobOutcome) -> bool {
+    match record.failure.as_ref().map(|failure| failure.kind) {
+        Some(FailureKind::Died) => false,
+        Some(FailureKind::Hang) => record.clock == Clock::Real,
+        _ => true,
+    }
 }
 
 /// Says that no milestone of `steps` holds the learner back, and what the learner can do now.

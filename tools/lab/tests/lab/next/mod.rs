@@ -170,7 +170,9 @@ fn a_panic_is_shown_whether_or_not_it_repeats() {
             &screen,
             &["The code panics", "raft/src/lib.rs:7: index out of bounds"],
         );
-        assert!(!screen.contains("DETERMINISTIC") && !screen.contains("trace"), "{screen}");
+        assert!(!screen.contains("DETERMINISTIC"), "{screen}");
+        // The trace of a run that has ended differently would explain the wrong failure.
+        assert!(traced == "panic" || !screen.contains("trace"), "{screen}");
     }
 }
 
