@@ -21,6 +21,7 @@ use crate::{
     context::Sim,
     habits,
     places::{self, BlockingCall},
+    processes,
     progress::{CpuUsage, ProgressSample, Stall, StallDetector},
     record::report_run_once,
     recorder::{self, Recorder},
@@ -196,6 +197,10 @@ fn sample_test_thread(sim: &Sim, count: usize) -> Vec<Backtrace> {
 
 /// Returns where a run on the virtual clock is stuck, and the call that blocks it, if that is known.
 fn locate_hang(sim: &Sim) -> (StallReport, Option<BlockingCall>) {
+    // The stack would show only how the framework waits for a server's process.
+    if processes::has_server_processes() {
+        return (StallReport::default(), None);
+    }
     let blocking_tasks = habits::describe_blocking_tasks();
     let samples = sample_test_thread(sim, STACK_SAMPLE_COUNT);
     let mut report = waits::describe_test_thread_location(&samples);

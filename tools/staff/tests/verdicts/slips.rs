@@ -42,6 +42,10 @@ fn a_slip_is_reported_with_its_event_and_then_its_line() {
         if ISOLATED_SLIPS.contains(&slip) {
             let report = raft.assert_make_fails(&(command + " ISOLATE=1"));
             assert!(first_line_of_failure_report(&report).contains(event), "{slip}: {report}");
+            assert!(!report.contains("tests/isolation"), "{slip}: {report}");
         }
     }
+    // The checks of rules would only die too, so the last screen explains the official test.
+    let report = raft.assert_make_fails("test-2A SEED=1 MISTAKE=exit");
+    assert!(report.contains("look at this failure first: TestInitialElection2A\n"), "{report}");
 }

@@ -8,6 +8,7 @@ use std::{
 };
 
 use super::cpu;
+use crate::processes;
 
 /// Threads count as idle if their CPU time is less than the elapsed time divided by this number.
 const IDLE_CPU_TIME_DIVISOR: u32 = 100;
@@ -20,10 +21,12 @@ const BUSY_CPU_SLOWDOWN_FACTOR: u32 = 10;
 /// Returns whether all other threads of this process are asleep. They have used `spent` of CPU time
 /// in the last `interval`.
 ///
-/// The kernel normally reports this. If `/proc` is inaccessible, as it is during grading, the
-/// answer is inferred from CPU usage. In doubt, the threads count as awake.
+/// The kernel normally reports this. If `/proc` is inaccessible, as it is during grading, or if
+/// the threads may be waiting for a busy server's process, the answer is inferred from CPU usage.
+/// In doubt, the threads count as awake.
 pub(crate) fn all_other_threads_sleep(spent: Duration, interval: Duration) -> bool {
     kernel_reports_others_asleep()
+        .filter(|are_asleep| !(*are_asleep && processes::has_server_processes()))
         .unwrap_or_else(|| spent < interval / IDLE_CPU_TIME_DIVISOR && is_cpu_available())
 }
 
