@@ -59,7 +59,7 @@ impl Promise {
         match failure.kind {
             _ if is_todo_panic(failure) => Self::Unwritten,
             FailureKind::Hang => Self::CutShort,
-            FailureKind::Died if !failure.file.is_empty() => Self::CutShort,
+            FailureKind::Died if !failure.places.is_empty() => Self::CutShort,
             _ if outcome.record.broken_rule.is_some() => Self::BrokenRule,
             _ if failure.stated_cause().is_some() => Self::Evident,
             FailureKind::Panic | FailureKind::Storm => Self::Evident,
