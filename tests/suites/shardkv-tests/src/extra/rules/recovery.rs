@@ -44,23 +44,25 @@ async fn old_configuration_4b(sim: Sim) {
     // Long enough for a leader to stop waiting for its no-op, and to ask the controller.
     let hold_time = 3 * WATCH_TIME;
     let (stage, _) = Stage::start(&sim, 2, None).await;
+    // There is no older configuration yet, so a failure of this restart has some other reason.
+    stage.restart(B);
+    stage.expect(stage.keys[B], OLD).await;
     stage.move_to(B).await;
     stage.put("new").await;
     sleep(WATCH_TIME).await;
     stage.separate_groups();
     stage.restart(B);
-    let leader = stage.leader(B).await;
-    stage.set_commits_held(B, leader, true);
+    stage.leader(B).await;
+    // A leader without replies may step down, and then its successor must not commit either.
+    let set_held = |held| (0..SERVERS_PER_GROUP).for_each(|i| stage.set_commits_held(B, i, held));
+    set_held(true);
     sleep(hold_time).await;
-    stage.set_commits_held(B, leader, false);
+    set_held(false);
     stage.story.add(format!(
         "Its new leader could commit nothing for {hold_time:?}, so it could not apply its log, and \
          had time to submit configuration 1 again."
     ));
     sleep(WATCH_TIME).await;
-    // If a key that never moved is lost too, the restart has failed for some other reason.
-    stage.expect(stage.keys[B], OLD).await;
-    stage.story.add("The group still served a key that it had always owned.");
     stage.judge_presence(stage.key, "new").await;
     stage.cfg.end();
 }
