@@ -78,7 +78,7 @@ fn invalid_arguments_are_explained() {
     assert_kvserver_fails_with(
         &["--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"],
         2,
-        "ca.pem",
+        "nowhere/ca.pem",
     );
     assert_kvserver_fails_with(&["--config", "nowhere.toml"], 2, "nowhere.toml");
     fs::write(&file, "id = ").expect("the file can be written");
