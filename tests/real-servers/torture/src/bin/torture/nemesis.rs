@@ -180,7 +180,10 @@ impl Nemesis {
             Fault::NewDisk => {
                 self.servers.wait_until_recovered().await?;
                 self.servers.kill(server)?;
-                fs::remove_dir_all(self.servers.data_directory(server))?;
+                let data = self.servers.data_directory(server);
+                fs::remove_dir_all(&data)?;
+                // The next fault may use the directory before the server could have created it.
+                fs::create_dir(&data)?;
                 tokio::time::sleep(step.lasts).await;
                 self.start(server)?;
             }
