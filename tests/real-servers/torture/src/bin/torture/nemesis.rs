@@ -93,6 +93,8 @@ impl Nemesis {
 
     /// Like `start`, with additional command-line flags for the server.
     fn start_with(&mut self, server: usize, flags: &[&str]) -> anyhow::Result<()> {
+        // The next fault may use the directory before the server could have created it.
+        fs::create_dir_all(self.servers.data_directory(server))?;
         let chance = self.seed.wrapping_add(self.servers.starts as u64);
         let mut variables = vec![("FORGETFUL_DISK", chance.to_string())];
         if let Some(library) = &self.faketime {
@@ -180,10 +182,7 @@ impl Nemesis {
             Fault::NewDisk => {
                 self.servers.wait_until_recovered().await?;
                 self.servers.kill(server)?;
-                let data = self.servers.data_directory(server);
-                fs::remove_dir_all(&data)?;
-                // The next fault may use the directory before the server could have created it.
-                fs::create_dir(&data)?;
+                fs::remove_dir_all(self.servers.data_directory(server))?;
                 tokio::time::sleep(step.lasts).await;
                 self.start(server)?;
             }
