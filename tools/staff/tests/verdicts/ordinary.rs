@@ -163,3 +163,12 @@ fn a_handler_may_refuse_a_foreign_shard_before_it_submits() {
         "test-4B TEST=TestRestoredStages4B SEED=1 RUNS=16 DESIGN=shard-refuses-early",
     );
 }
+
+/// Such a group serves nothing while it replays its log without the old owner. That does not show
+/// that it has gone back to an old configuration.
+#[test]
+fn a_group_that_waits_for_the_old_owner_keeps_the_rule_of_old_configurations() {
+    assert_stack_is_accepted(
+        "test-4B TEST=TestOldConfiguration4B SEED=1 DESIGN=shard-apply-waits-for-old-owner",
+    );
+}

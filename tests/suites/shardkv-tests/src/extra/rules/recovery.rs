@@ -2,7 +2,7 @@
 
 use clients::wait_until;
 use simulator::{Case, Sim, cases};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
@@ -63,6 +63,11 @@ async fn old_configuration_4b(sim: Sim) {
          had time to submit configuration 1 again."
     ));
     sleep(WATCH_TIME).await;
+    // A group that serves nothing may only be waiting for the other group to finish its replay.
+    if timeout(PATIENCE, stage.cfg.make_client().get(stage.keys[B])).await.is_err() {
+        stage.story.add("The group did not even serve a key that it had always owned.");
+        stage.reconnect_groups();
+    }
     stage.judge_presence(stage.key, "new").await;
     stage.cfg.end();
 }
