@@ -186,6 +186,10 @@ fn sleep_and_watch(sim: &Sim, recorder: Option<&Recorder>, time: Duration) {
 
 /// Returns `count` samples of the stack of the test's thread, or fewer if it cannot be captured.
 fn sample_test_thread(sim: &Sim, count: usize) -> Vec<Backtrace> {
+    // The stack would show only how the framework waits for a server's process.
+    if processes::has_server_processes() {
+        return Vec::new();
+    }
     let sample = |_| {
         sim.run_output().send(&RunMessage::Alive);
         std::thread::sleep(STACK_SAMPLE_INTERVAL);
@@ -197,10 +201,6 @@ fn sample_test_thread(sim: &Sim, count: usize) -> Vec<Backtrace> {
 
 /// Returns where a run on the virtual clock is stuck, and the call that blocks it, if that is known.
 fn locate_hang(sim: &Sim) -> (StallReport, Option<BlockingCall>) {
-    // The stack would show only how the framework waits for a server's process.
-    if processes::has_server_processes() {
-        return (StallReport::default(), None);
-    }
     let blocking_tasks = habits::describe_blocking_tasks();
     let samples = sample_test_thread(sim, STACK_SAMPLE_COUNT);
     let mut report = waits::describe_test_thread_location(&samples);
