@@ -71,8 +71,8 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     text + "then:   " + &make_next(checker, step)
 }
 
-/// Returns whether missing code can cause the run's failure. It neither stops the virtual clock nor
-/// ends the process.
+/// Returns whether missing code can cause the run's failure. Missing code neither stops the virtual
+/// clock nor ends the process.
 fn can_be_due_to_missing_code(JobOutcome { record, .. }: &JobOutcome) -> bool {
     match record.failure.as_ref().map(|failure| failure.kind) {
         Some(FailureKind::Died) => false,
