@@ -154,12 +154,14 @@ impl SingleServer {
             .arg(data);
         let mut child = command.stderr(Stdio::piped()).spawn().expect("the program starts");
         let mut log = BufReader::new(child.stderr.take().expect("the stream is piped")).lines();
+        let mut last = String::new();
         let address = log.by_ref().map_while(Result::ok).find_map(|line| {
-            line.split_once("listening for Redis clients at ")
+            last = line;
+            last.split_once("listening for Redis clients at ")
                 .map(|(_, address)| address.to_owned())
         });
-        let client = net::TcpStream::connect(address.expect("the server logs its Redis address"))
-            .expect("the server is listening");
+        let address = address.unwrap_or_else(|| panic!("the server has exited: {last}"));
+        let client = net::TcpStream::connect(address).expect("the server is listening");
         SingleServer { child, log, client: BufReader::new(client) }
     }
 

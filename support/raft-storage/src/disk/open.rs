@@ -154,9 +154,29 @@ fn create_durably(folder: &Path) -> io::Result<()> {
     fs::File::open(parent)?.sync_all()
 }
 
+/// The locked file that keeps other servers out of a directory, until this value is dropped.
+#[derive(Debug)]
+pub(super) struct DirectoryLock(pub(super) fs::File);
+
+impl DirectoryLock {
+    /// Unlocks the directory. Closing the file is not enough, because a process that another thread
+    /// is starting briefly has it open too.
+    pub(super) fn release(&self) {
+        if let Err(error) = self.0.unlock() {
+            tracing::warn!(target: "raft", %error, "cannot unlock the data directory");
+        }
+    }
+}
+
+impl Drop for DirectoryLock {
+    fn drop(&mut self) {
+        self.release();
+    }
+}
+
 /// Creates the directory if necessary, and locks it. The operating system releases the lock when
 /// the process exits or is killed.
-pub(super) fn lock_directory(folder: &Path) -> Result<fs::File, Reason> {
+pub(super) fn lock_directory(folder: &Path) -> Result<DirectoryLock, Reason> {
     let io = |what: &str| {
         let what = what.to_owned();
         move |source| Reason::io(what, source)
@@ -166,7 +186,7 @@ pub(super) fn lock_directory(folder: &Path) -> Result<fs::File, Reason> {
     let file = fs::File::options().append(true).create(true).open(folder.join(LOCK_FILE_NAME));
     let file = file.map_err(io("write to the directory"))?;
     match file.try_lock() {
-        Ok(()) => Ok(file),
+        Ok(()) => Ok(DirectoryLock(file)),
         Err(fs::TryLockError::WouldBlock) => Err(Reason::InUse),
         Err(fs::TryLockError::Error(source)) => Err(Reason::io("lock the directory", source)),
     }

@@ -2,7 +2,7 @@
 //! them durable (group commit).
 
 use std::{
-    fs, io, mem,
+    io, mem,
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
     thread::{self, JoinHandle},
 };
@@ -10,7 +10,7 @@ use std::{
 use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 
-use super::{Change, Persister, StoredData, journal::Journal};
+use super::{Change, Persister, StoredData, journal::Journal, open::DirectoryLock};
 
 /// The number of durable saves, or the error that stopped the writer.
 type DurableSaveCountOrError = Result<u64, Arc<io::Error>>;
@@ -21,8 +21,7 @@ pub(crate) struct DiskWriterHandle {
     queue: Arc<WriteQueue>,
     progress: watch::Receiver<DurableSaveCountOrError>,
     thread: Option<JoinHandle<()>>,
-    /// The locked file that keeps other servers out of the directory.
-    lock: Option<fs::File>,
+    lock: Option<DirectoryLock>,
     /// The simulated disk, if one is used.
     #[cfg(feature = "faults")]
     pub(super) simulated: Option<Arc<super::simulated::SimulatedDisk>>,
@@ -128,7 +127,7 @@ impl DiskWriterHandle {
     /// Starts the writer thread. The directory's `lock` is held until it is released, or this value
     /// is dropped.
     #[expect(clippy::disallowed_methods, reason = "the labs' tests do not use a real disk")]
-    pub(super) fn start(&mut self, writer: Writer, lock: Option<fs::File>) {
+    pub(super) fn start(&mut self, writer: Writer, lock: Option<DirectoryLock>) {
         let thread = thread::Builder::new().name("raft-disk".into()).spawn(|| writer.run());
         self.thread = Some(thread.expect("the writer thread can be spawned"));
         self.lock = lock;
@@ -210,9 +209,7 @@ impl DiskWriterHandle {
         // The channel is closed when the writer, and with it the journal, has been dropped.
         let mut progress = self.progress.clone();
         while progress.changed().await.is_ok() {}
-        if let Err(error) = lock.unlock() {
-            tracing::warn!(target: "raft", %error, "cannot unlock the data directory");
-        }
+        lock.release();
     }
 
     /// Tells the writer to end as soon as the queue is empty.

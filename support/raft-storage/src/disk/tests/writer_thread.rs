@@ -14,7 +14,10 @@ use std::{
 };
 
 use super::{
-    super::gated::{TIMEOUT, open_gated_storage},
+    super::{
+        gated::{TIMEOUT, open_gated_storage},
+        open::lock_directory,
+    },
     *,
 };
 
@@ -67,6 +70,17 @@ fn dropping_storage_waits_for_the_writer_thread() {
     gate.set_open(true);
     ends.join().expect("no panic");
     assert_eq!(Arc::strong_count(&stored), 1, "the writer thread must have ended");
+}
+
+/// A process that another thread is starting briefly has a copy of each open file.
+#[test]
+fn a_copy_of_the_lock_file_does_not_keep_the_directory_locked() {
+    let folder = temporary_folder();
+    let lock = lock_directory(folder.path()).expect("the directory is not in use");
+    let _copy = lock.0.try_clone().expect("the file can be duplicated");
+    assert!(matches!(expect_open_error(folder.path()), Reason::InUse));
+    drop(lock);
+    open_persister(folder.path());
 }
 
 /// If two snapshots are queued, only the newer one is written. The other's caller gets `None`.
