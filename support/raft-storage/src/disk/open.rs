@@ -159,8 +159,8 @@ fn create_durably(folder: &Path) -> io::Result<()> {
 pub(super) struct DirectoryLock(pub(super) fs::File);
 
 impl DirectoryLock {
-    /// Unlocks the directory. Closing the file is not enough, because a process that another thread
-    /// is starting briefly has it open too.
+    /// Unlocks the directory. Closing the file is not enough: if another thread is spawning a child
+    /// process, the child shares the file and its lock until it calls `exec`.
     pub(super) fn release(&self) {
         if let Err(error) = self.0.unlock() {
             tracing::warn!(target: "raft", %error, "cannot unlock the data directory");

@@ -72,7 +72,7 @@ fn dropping_storage_waits_for_the_writer_thread() {
     assert_eq!(Arc::strong_count(&stored), 1, "the writer thread must have ended");
 }
 
-/// A process that another thread is starting briefly has a copy of each open file.
+/// A child process inherits the lock file until it calls `exec`. The clone stands for that copy.
 #[test]
 fn a_copy_of_the_lock_file_does_not_keep_the_directory_locked() {
     let folder = temporary_folder();
