@@ -17,6 +17,8 @@ const SCENARIOS_FILE: &str = "scenario/questions.rs";
 const DIAGNOSIS_FOLDER: &str = "tests/framework/diagnosis";
 /// The table of causes, in which each row ends with its remedy and a semicolon.
 const CAUSES_FILE: &str = "src/causes.rs";
+/// The folders of a lab's tests crate and suite that contain the extra tests and their helpers.
+const EXTRA_TEST_FOLDERS: [&str; 2] = ["src/extra", "src/inside"];
 
 const PATTERNS_FOLDER: &str = "labrpc/examples/patterns";
 /// The Rust patterns that answer a design question, each with the guidance that includes it.
@@ -61,9 +63,8 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) {
 /// Removes the guidance from the source file of tests at `path` in its crate.
 fn test_source_without_guidance(path: &Path, text: &str) -> String {
     let text = &*without_remedies(text);
-    // The modules in subfolders are extra tests and their helpers.
-    let is_extra = path.iter().count() > 2 || EXTRA_TEST_ROW.is_match(text);
-    if is_extra && !text.contains("\" Official ") {
+    let is_extra = EXTRA_TEST_FOLDERS.iter().any(|folder| path.starts_with(folder));
+    if is_extra || EXTRA_TEST_ROW.is_match(text) {
         without_explanations(text)
     } else {
         text.to_owned()

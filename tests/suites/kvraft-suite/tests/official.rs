@@ -1,5 +1,5 @@
 //! Runs the official tests by name, with `cargo test -p kvraft-suite 3B` or an editor's *Run*
-//! button. Their code is in `../../kvraft-tests/src`.
+//! button. Their code is in `../../kvraft-tests/src/official`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_kvraft-suite");

@@ -10,36 +10,30 @@
 //!
 //! This crate must not depend on any lab, so that an edit does not recompile it. It calls a
 //! solution through [`Adapter`], which the crate `kvraft-suite` implements. Start reading at
-//! `generic.rs`, the body of most tests.
+//! `official/generic.rs`, the body of most tests.
 
 #![warn(clippy::disallowed_methods)]
 
-mod bounded;
-mod client;
 mod compat;
-mod config;
 mod extra;
 mod fixtures;
-mod fixtures_slow;
-mod generic;
-mod part_3a;
-mod part_3b;
-mod play;
-mod solution;
+mod harness;
+mod official;
+mod scenarios;
 
-pub use client::{Client, check_appends, text_to_append};
 #[doc(hidden)]
 pub use compat::*;
-pub use config::Harness;
-pub use generic::{ELECTION_TIMEOUT, GenericTest, RECOVERY_TIMEOUT};
-pub use solution::{Adapter, Clerk, KvSolution, RegisteredSolution, Solution, register};
+pub use harness::{
+    client::{Client, check_appends, text_to_append},
+    config::Harness,
+    solution::{Adapter, Clerk, KvSolution, RegisteredSolution, Solution, register},
+};
+pub use official::generic::{ELECTION_TIMEOUT, GenericTest, RECOVERY_TIMEOUT};
 
 use simulator::Case;
 
 /// Returns the tests of Lab 3, in the course's order. They run on the solution that was passed to
 /// [`register`].
 pub fn cases() -> Vec<Case> {
-    let official = [part_3a::CASES, part_3b::CASES].concat();
-    let ours = [&extra::cases(), bounded::CASES, play::CASES].concat();
-    [&official, &ours, fixtures::CASES, fixtures_slow::CASES].concat()
+    [official::cases(), extra::cases(), scenarios::cases(), fixtures::cases()].concat()
 }

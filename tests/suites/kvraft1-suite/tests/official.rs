@@ -1,5 +1,5 @@
 //! Runs the official tests by name, with `cargo test -p kvraft1-suite` or an editor's *Run*
-//! button. Their code is in `../../kvraft1-tests/src`.
+//! button. Their code is in `../../kvraft1-tests/src/official`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_kvraft1-suite");

@@ -5,26 +5,23 @@
 //!
 //! This crate must not depend on any lab, so that an edit does not recompile it. It calls a
 //! solution through [`Adapter`], which the crate `kvraft1-suite` implements. Start reading at
-//! `rsm_tests.rs`.
+//! `official/part_4a.rs`.
 
 #![warn(clippy::disallowed_methods)]
 
-mod counter;
-mod directed;
 mod extra;
-mod group;
-mod leader_checks;
-mod rsm_tests;
-mod service;
-mod service_tests;
-mod solution;
+mod harness;
+mod official;
+mod scenarios;
 
-pub use counter::{Command, Counter};
-pub use group::{Boot, Group, Server, StartArgs};
-pub use solution::{Adapter, register};
+pub use harness::{
+    counter::{Command, Counter},
+    group::{Boot, Group, Server, StartArgs},
+    solution::{Adapter, register},
+};
 
 /// Returns the tests of Lab 4, in the course's order. They run on the solution that was passed to
 /// [`register`].
 pub fn cases() -> Vec<simulator::Case> {
-    [rsm_tests::CASES, service_tests::CASES, directed::CASES, &extra::cases()].concat()
+    [&official::cases(), &extra::cases(), scenarios::CASES].concat()
 }

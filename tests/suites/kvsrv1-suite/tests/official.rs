@@ -1,5 +1,5 @@
 //! Runs the official tests by name, with `cargo test -p kvsrv1-suite` or an editor's *Run* button.
-//! Their code is in `../../kvsrv1-tests/src`.
+//! Their code is in `../../kvsrv1-tests/src/official`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_kvsrv1-suite");

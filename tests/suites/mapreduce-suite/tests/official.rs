@@ -1,5 +1,5 @@
 //! Runs the official tests by name, with `cargo test -p mapreduce-suite crash` or an editor's *Run*
-//! button. Their code is in `../../mapreduce-tests/src`.
+//! button. Their code is in `../../mapreduce-tests/src/official`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_mapreduce-suite");

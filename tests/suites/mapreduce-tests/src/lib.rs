@@ -5,38 +5,20 @@
 //! running program is a [`Process`].
 //!
 //! This crate must not depend on any lab, so that an edit does not recompile it. It starts the
-//! programs listed in [`interface`] and reads their files. Start reading at `official.rs`, then
-//! `harness.rs`.
+//! programs listed in [`interface`] and reads their files. Start reading at `official/part_1.rs`,
+//! then `harness/job.rs`.
 
-mod activity;
 mod compat;
-mod elsewhere;
 mod extra;
-mod finished_files;
 mod harness;
-mod history;
 pub mod interface;
-mod journal;
-mod log_file;
-mod lossy_link;
 mod official;
-mod official_crash;
-mod panic_verdict;
-mod panics;
-mod printed;
-mod process;
-mod small_job;
-mod solution;
-mod spring_2026;
-mod started;
-mod stuck_job;
-mod test_folder;
-mod timeline;
-mod work;
 
-pub use harness::{Harness, JobHarness, is_result_file_name, to_owned_arguments};
-pub use process::Process;
-pub use solution::{Adapter, RegisteredSolution, Solution, register};
+pub use harness::{
+    job::{Harness, JobHarness, is_result_file_name, to_owned_arguments},
+    process::Process,
+    solution::{Adapter, RegisteredSolution, Solution, register},
+};
 
 use protocol::TestCase;
 use simulator::Case;
@@ -44,8 +26,7 @@ use simulator::Case;
 /// Returns the tests of Lab 1, in the order of the course's script. They run on the
 /// [`RegisteredSolution`].
 pub fn cases() -> Vec<Case> {
-    let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
-    let real = official.into_iter().map(Case::on_real_clock);
+    let real = official::cases().into_iter().map(Case::on_real_clock);
     // These apply to any design. Those that are not `slow` follow every run of the official tests.
     let any_design = extra::cases()
         .into_iter()

@@ -1,5 +1,5 @@
 //! Runs the official tests by name, with `cargo test -p raft-suite Backup` or *Run* in an editor.
-//! Their code is in `../../raft-tests/src`.
+//! Their code is in `../../raft-tests/src/official`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_raft-suite");

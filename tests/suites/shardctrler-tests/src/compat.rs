@@ -1,6 +1,6 @@
 //! The names of earlier releases. They keep working, but new code does not use them.
 
-use crate::{Client, Harness, Solution, common::ConfigNum};
+use crate::{Client, Harness, Solution, harness::common::ConfigNum};
 
 #[doc(hidden)]
 pub use crate::group_with_gid_prefixed_servers as numbered;

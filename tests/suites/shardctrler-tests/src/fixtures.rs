@@ -2,7 +2,7 @@
 
 use simulator::{Case, Sim, cases};
 
-use super::{check_groups_and_balance, config::Config, group_with_gid_prefixed_servers};
+use crate::{check_groups_and_balance, group_with_gid_prefixed_servers, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Fixture "TestFixtureRestart4A" starting_a_running_server_restarts_it "Test (4A): living servers are started";

@@ -7,31 +7,26 @@
 //!
 //! This crate must not depend on any lab, so that an edit does not recompile it. It calls a
 //! solution through [`Adapter`], which the crate `shardctrler-suite` implements. Start reading at
-//! `basic.rs`, and continue with `checks.rs`.
+//! `official/part_4a_basic.rs`, and continue with `harness/checks.rs`.
 
 #![warn(clippy::disallowed_methods)]
 
-mod basic;
-mod bounded;
-mod checks;
-mod client;
-pub mod common;
 mod compat;
-mod config;
 mod extra;
 mod fixtures;
-mod multi;
-mod play;
-mod solution;
+mod harness;
+mod official;
+mod scenarios;
 
-pub use checks::{check_groups_and_balance, check_same_config, check_servers};
-pub use client::{Client, Groups, group, group_with_gid_prefixed_servers};
 #[doc(hidden)]
 pub use compat::*;
-pub use config::{Harness, start_server};
 pub use extra::{check_balanced_with_fewest_moves, make_random_change};
-pub use solution::{
-    Adapter, Answer, Clerk, RegisteredSolution, RunningServers, Solution, register,
+pub use harness::{
+    checks::{check_groups_and_balance, check_same_config, check_servers},
+    client::{Client, Groups, group, group_with_gid_prefixed_servers},
+    common,
+    config::{Harness, start_server},
+    solution::{Adapter, Answer, Clerk, RegisteredSolution, RunningServers, Solution, register},
 };
 
 use simulator::Case;
@@ -39,6 +34,5 @@ use simulator::Case;
 /// Returns the tests of Lab 4A, in the course's order. They run on the solution that was passed to
 /// [`register`].
 pub fn cases() -> Vec<Case> {
-    [basic::CASES, multi::CASES, &extra::cases(), bounded::CASES, play::CASES, fixtures::CASES]
-        .concat()
+    [&official::cases(), &extra::cases(), &scenarios::cases(), fixtures::CASES].concat()
 }

@@ -1,5 +1,5 @@
 //! Runs the official tests by name, with `cargo test -p shardkv-suite 4B` or an editor's *Run*
-//! button. Their code is in `../../shardkv-tests/src`.
+//! button. Their code is in `../../shardkv-tests/src/official`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_shardkv-suite");

@@ -6,7 +6,10 @@ use std::time::Duration;
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::timeout;
 
-use super::{config::Config, join_first_group_and_put_ten_keys, script::ScriptedController};
+use crate::{
+    harness::{config::Config, script::ScriptedController},
+    join_first_group_and_put_ten_keys,
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Fixture "TestFixtureRestart4B" starting_a_running_server_restarts_it "Test (4B): living servers are started";

@@ -57,12 +57,12 @@ PASS
 ok  \t6.824/labgob\t#s
 Test (2B): an index that is not the next one ...
 --- FAIL: TestFixtureIndex2B (#s)
-    tests/suites/raft-tests/src/fixtures_messages.rs:#: got index 1 but expected 5
+    tests/suites/raft-tests/src/fixtures/messages.rs:#: got index 1 but expected 5
 FAIL
 exit status 1
 FAIL\t6.824/raft\t#s
 look at this failure first: TestFixtureIndex2B
-    tests/suites/raft-tests/src/fixtures_messages.rs:#: got index 1 but expected 5
+    tests/suites/raft-tests/src/fixtures/messages.rs:#: got index 1 but expected 5
 …
     full report: *
     replay: make test-2B TEST=TestFixtureIndex2B SEED=7

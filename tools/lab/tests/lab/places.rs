@@ -21,7 +21,7 @@ pub(crate) fn find_source_location(file: &str, after: &str, code: &str) -> Strin
 /// The source file of the simulator's fixtures (tests that fail on purpose).
 pub(crate) const SIMULATOR_FIXTURES_FILE: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
 /// The source file of the Raft suite's fixtures (tests that fail on purpose).
-const RAFT_FIXTURES_FILE: &str = "tests/suites/raft-tests/src/fixtures.rs";
+const RAFT_FIXTURES_FILE: &str = "tests/suites/raft-tests/src/fixtures/faulty_servers.rs";
 /// The source file with the reference Raft's background tasks.
 const RAFT_NODE_FILE: &str = "raft/src/node.rs";
 

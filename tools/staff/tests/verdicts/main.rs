@@ -2,8 +2,8 @@
 //!
 //! Each patch in this folder changes crates in `tests/solutions`: it adds valid design choices, or
 //! bugs whose reports matter. Where a patch has several bugs, they share a build, and the variable
-//! `MISTAKE` selects one. The patches in `violations` break the rules of the milestones in that way.
-//! Most tests call `make` as a student would. `tools/README.md` explains how to edit a patch.
+//! `MISTAKE` selects one. The patches in `violations` break the rules of the milestones in that
+//! way. Most tests call `make` as a student would. `tools/README.md` explains how to edit a patch.
 
 mod last_screen;
 mod mapreduce;
@@ -284,7 +284,7 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
     // `TestFailNoAgree2B` detects the bug itself, so the warning only explains the failure of the
     // course's own check.
     let output = raft.assert_make_fails("test-2B TEST=TestFailNoAgree2B SEED=1");
-    assert_contains_all(first_line_of_failure_report(&output), &["agreement_2b.rs"]);
+    assert_contains_all(first_line_of_failure_report(&output), &["part_2b.rs"]);
     assert_contains_all(&output, &["earlier in this run: ", rule]);
 }
 

@@ -3,7 +3,7 @@
 
 use simulator::{Case, Sim, cases};
 
-use crate::config::Config;
+use crate::harness::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.

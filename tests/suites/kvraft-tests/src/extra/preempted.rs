@@ -3,7 +3,7 @@
 use clients::PreemptedLeader;
 use simulator::{Case, Sim, cases};
 
-use crate::{client::Client, config::Config};
+use crate::harness::{client::Client, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestPreemptedHandler3A" preempted_handler_3a "Test: a handler is preempted after Start() (3A)";

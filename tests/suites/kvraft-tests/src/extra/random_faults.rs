@@ -10,7 +10,7 @@ use labrpc::Faults;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{client::text_to_append, config::Config};
+use crate::harness::{client::text_to_append, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.

@@ -257,7 +257,7 @@ impl<S: Solution> Harness<S> {
         (number, ends)
     }
 
-    pub(super) fn name_clerk(&self, clerk: u64, name: &str) {
+    pub(crate) fn name_clerk(&self, clerk: u64, name: &str) {
         self.shared.cluster.set_clerk_name(clerk, name);
     }
 

@@ -1,4 +1,6 @@
-//! The two test functions that most tests of Lab 3 share: the generic test and the speed test.
+//! The two test functions that most tests of Lab 3 share.
+//!
+//! Ports `GenericTest` and `GenericTestSpeed` from `src/kvraft/test_test.go` of Spring 2022.
 
 use std::{
     sync::{
@@ -13,7 +15,7 @@ use protocol::{Clock, FailureKind};
 use simulator::{Sim, Symptom};
 use tokio::{task::JoinHandle, time::Instant};
 
-use super::{
+use crate::harness::{
     client::{check_appends, text_to_append},
     config::{Config, Harness},
     solution::Solution,
@@ -226,12 +228,12 @@ impl<S: Solution> Harness<S> {
 
 /// Goal: operations do not wait for heartbeats.
 /// Method: one client makes a thousand appends in sequence.
-pub(super) async fn run_speed_test(sim: Sim, raft_state_bytes_max: Option<usize>) {
+pub(crate) async fn run_speed_test(sim: Sim, raft_state_bytes_max: Option<usize>) {
     run_speed_test_with_work(sim, raft_state_bytes_max, || ()).await;
 }
 
 /// Like `run_speed_test`, but also calls `work` for each operation.
-pub(super) async fn run_speed_test_with_work(
+pub(crate) async fn run_speed_test_with_work(
     sim: Sim,
     raft_state_bytes_max: Option<usize>,
     work: impl Fn() + Send,
@@ -296,4 +298,4 @@ macro_rules! generic {
         })*
     };
 }
-pub(super) use generic;
+pub(crate) use generic;

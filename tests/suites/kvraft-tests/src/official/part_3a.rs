@@ -1,13 +1,15 @@
 //! Part 3A: the service without snapshots.
+//!
+//! Ports the tests of this part from `src/kvraft/test_test.go` of Spring 2022.
 
 use std::time::Duration;
 
 use simulator::{Case, Sim, Symptom, cases};
 
-use super::{
+use super::generic::{ELECTION_TIMEOUT, GenericTest, generic, run_speed_test};
+use crate::harness::{
     client::{check_appends, text_to_append},
     config::Config,
-    generic::{ELECTION_TIMEOUT, GenericTest, generic, run_speed_test},
 };
 
 pub(super) const CASES: &[Case] = cases! {

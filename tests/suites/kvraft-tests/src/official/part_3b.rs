@@ -1,13 +1,13 @@
 //! Part 3B: the service with snapshots.
+//!
+//! Ports the tests of this part from `src/kvraft/test_test.go` of Spring 2022.
 
 use std::time::Duration;
 
 use simulator::{Case, Sim, Symptom, cases};
 
-use super::{
-    config::Config,
-    generic::{GenericTest, generic, run_speed_test},
-};
+use super::generic::{GenericTest, generic, run_speed_test};
+use crate::harness::config::Config;
 
 /// The labs' `maxraftstate` in all tests of this part, in bytes.
 const RAFT_STATE_BYTES_MAX: Option<usize> = Some(1000);

@@ -1,10 +1,10 @@
 //! Scenarios for `lab explore`, with two clients and one key. They are so short that every possible
-//! fault can be tried. See `tests/suites/raft-tests/src/bounded.rs` for how they work.
+//! fault can be tried. See `scenarios/bounded.rs` in `raft-tests` for how they work.
 
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};
 
-use super::config::Config;
+use crate::harness::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" World "TestWorldClients3A" clients_3a "Test: a short run for `lab explore`, with two clients (3A)";

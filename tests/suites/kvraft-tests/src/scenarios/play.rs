@@ -4,7 +4,7 @@ use clients::play::{Call, PendingCalls};
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};
 
-use super::{client::Client, config::Config};
+use crate::harness::{client::Client, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra slow "TestPlay3A" play_3a "Test: an interactive cluster for `lab play` (3A)";

@@ -1,29 +1,28 @@
-//! Extra tests with one chosen fault each, and the bounded scenarios for `lab explore`.
+//! Extra tests with one chosen fault each.
 
 use std::{cmp::Ordering, time::Duration};
 
 use kvsrv1_tests::api::KvClerk;
 use kvsrv1_tests::{CALL_TIME_LIMIT, Endpoints, StatedCause, numbered_keys};
-use simulator::{AllowedFaults, Case, Sim, Symptom, cases, finding};
+use simulator::{Case, Sim, Symptom, cases, finding};
 use tokio::time::{sleep, timeout};
 
 use crate::{
     Group, Server,
-    counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
-    service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
+    harness::{
+        counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
+        service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
+    },
 };
 
-pub(crate) const CASES: &[Case] = cases! {
+pub(super) const CASES: &[Case] = cases! {
     "rsm1" Extra "TestReplacedEntry4A" replaced_entry_4a "Test: another leader's entry takes the index of a submit (4A)";
     "rsm1" Extra "TestReplayedEntries4A" replayed_entries_4a "Test: a leader replays its own entries during a submit (4A)";
     "rsm1" Extra "TestRestoredCounter4C" restored_counter_4c "Test: servers restore their own and the leader's snapshot (4C)";
-    "rsm1" World "TestWorldSubmit4A" explored_submit_4a "Test: a short scenario for fault search: two submits (4A)";
     "kvraft1" Extra "TestPutRules4B" put_rules_4b "Test: Puts with old, current and future versions (4B)";
     "kvraft1" Extra "TestLostReplies4B" lost_replies_4b "Test: replies are lost, and the leader crashes (4B)";
     "kvraft1" Extra "TestOldLeader4B" old_leader_4b "Test: clients ask a leader that has been replaced (4B)";
     "kvraft1" Extra "TestRestoredKeys4C" restored_keys_4c "Test: servers restore their own and the leader's snapshot (4C)";
-    "kvraft1" World "TestWorldPuts4B" explored_puts_4b "Test: a short scenario for fault search: two clients write (4B)";
-    "kvraft1" World "TestWorldPuts4C" explored_puts_4c "Test: a short scenario for fault search: writes and snapshots (4C)";
 };
 
 /// The subject of a timeout message. It is not just "submit", because each call of `submit` in the
@@ -258,22 +257,6 @@ async fn check_restored_value(
     tester.fail_with_cause(symptom, (id, cause));
 }
 
-/// Every increment returns a new value, and all servers reach the last one.
-async fn explored_submit_4a(sim: Sim) {
-    let counters = CounterCluster::start(&sim, None);
-    let mut values = vec![counters.increment().await];
-    let submits = async {
-        values.extend(counters.tester.run_all([counters.increment(), counters.increment()]).await);
-    };
-    counters.tester.with_explored_faults(AllowedFaults::All, submits).await;
-    let last = counters.increment().await;
-    values[1..].sort_unstable();
-    values.push(last);
-    sim.check(values.is_sorted_by(|a, b| a < b), format!("the increments returned {values:?}"));
-    counters.wait_for_value_on_servers(last, SERVER_COUNT).await;
-    counters.tester.end_section();
-}
-
 /// A Put takes effect only with the present version of its key, or with version 0 for a new key.
 async fn put_rules_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
@@ -402,24 +385,4 @@ async fn restored_keys_4c(sim: Sim) {
         "Values of four times maxraftstate were written, but no server has saved a snapshot.",
     );
     tester.end_section();
-}
-
-async fn explored_puts_4b(sim: Sim) {
-    explore_puts(sim, TestParameters::new(1, 3), "k").await;
-}
-
-async fn explored_puts_4c(sim: Sim) {
-    // The key is so long that a few entries fill the log.
-    explore_puts(sim, TestParameters::new(1, 3).with_snapshots(), &"k".repeat(300)).await;
-}
-
-async fn explore_puts(sim: Sim, setup: TestParameters, key: &str) {
-    let service = KvCluster::start(&sim, setup);
-    let [mut one, mut other] = [(); 2].map(|()| service.create_client());
-    one.read_and_write(key).await;
-    let race = async { tokio::join!(biased; one.read_and_write(key), other.read_and_write(key)) };
-    service.tester.with_explored_faults(AllowedFaults::All, race).await;
-    one.read_and_write(key).await;
-    service.tester.check_linearizable();
-    service.tester.end_section();
 }

@@ -1,5 +1,6 @@
 //! Extra tests for bugs that the official ones miss.
 
+pub(crate) mod directed;
 mod rules;
 
 use std::{sync::Arc, time::Duration};
@@ -7,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::{
+use crate::harness::{
     counter::{Command, CounterCluster},
     service::{KvCluster, TestParameters},
 };
@@ -19,7 +20,7 @@ const CASES: &[Case] = cases! {
 };
 
 pub(crate) fn cases() -> Vec<Case> {
-    [CASES, rules::rsm_and_service::CASES].concat()
+    [directed::CASES, CASES, rules::rsm_and_service::CASES].concat()
 }
 
 /// How long a call of `submit` may take to return once it has no reason to wait.

@@ -22,7 +22,8 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::{Group, StartArgs, solution::adapter};
+use super::solution::adapter;
+use crate::{Group, StartArgs};
 
 /// The number of servers in every test of `rsm`.
 pub(crate) const SERVER_COUNT: usize = 3;

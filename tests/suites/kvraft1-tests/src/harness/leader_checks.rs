@@ -5,10 +5,10 @@ use kvsrv1_tests::{Client, Endpoints, UncertainPut};
 use simulator::{Slow, SlowPeers, Symptom};
 use tokio::time::sleep;
 
+use super::service::ELECTION_TIMEOUT;
 use crate::{
     Group, Server,
-    directed::{poll, wait_for_leader},
-    service::ELECTION_TIMEOUT,
+    extra::directed::{poll, wait_for_leader},
 };
 
 impl<S: Server> Group<S> {

@@ -1,18 +1,16 @@
-//! The harness for the tests of the key/value service, and the test function that most of them
-//! share.
+//! The harness for the tests of the key/value service.
 
 use std::{sync::Arc, time::Duration};
 
 use cluster_core::ServerHandle;
-use kvsrv1_tests::{
-    Client, PutCounts, Reliability, Tester, api::Clerk, numbered_keys, spawn_concurrent_writers,
-};
+use kvsrv1_tests::{Client, Reliability, Tester, api::Clerk};
 use labrpc::{End, Latency};
 use rand::{RngExt, rngs::SmallRng};
 use simulator::{Sim, Symptom};
 use tokio::{sync::oneshot, time::sleep};
 
-use crate::{Group, solution::adapter};
+use super::solution::adapter;
+use crate::Group;
 
 /// The time that the tests allow for an election.
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -20,20 +18,16 @@ pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// The limit on Raft's state in the tests with snapshots, in bytes.
 const RAFT_STATE_BYTES_MAX: usize = 1000;
 
-/// The generic tests with snapshots append this text to every key. The course's limit on the size
-/// of the log is meant for Go's encoding, in which an entry has about 50 bytes more than in ours.
-const KEY_PADDING: &str = "-padded-so-that-entries-are-as-large-as-in-go";
-
 /// The numbers of clients and servers in a test, and the faults that it injects.
 #[derive(Clone, Copy)]
 pub(crate) struct TestParameters {
-    clients: usize,
-    servers: usize,
-    reliability: Reliability,
-    has_restarts: bool,
-    has_partitions: bool,
-    has_snapshots: bool,
-    has_random_keys: bool,
+    pub(crate) clients: usize,
+    pub(crate) servers: usize,
+    pub(crate) reliability: Reliability,
+    pub(crate) has_restarts: bool,
+    pub(crate) has_partitions: bool,
+    pub(crate) has_snapshots: bool,
+    pub(crate) has_random_keys: bool,
 }
 
 impl TestParameters {
@@ -129,7 +123,11 @@ impl KvCluster {
     }
 
     /// Splits the servers at random about once a second, until the sender of `stop` is dropped.
-    async fn keep_partitioning(&self, rng: &mut SmallRng, mut stop: oneshot::Receiver<()>) {
+    pub(crate) async fn keep_partitioning(
+        &self,
+        rng: &mut SmallRng,
+        mut stop: oneshot::Receiver<()>,
+    ) {
         while stop.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
             let (one, other): (Vec<usize>, Vec<usize>) =
                 self.group.server_ids().into_iter().partition(|_| rng.random());
@@ -143,7 +141,7 @@ impl KvCluster {
     }
 
     /// Crashes all servers, and restarts them a second later.
-    async fn restart_all(&self) {
+    pub(crate) async fn restart_all(&self) {
         for i in self.group.server_ids() {
             if self.tester.sim().may_inject("crash", &self.group.cluster.name(i)) {
                 self.group.shutdown_server(i);
@@ -152,63 +150,4 @@ impl KvCluster {
         sleep(ELECTION_TIMEOUT).await;
         self.group.start_all().await;
     }
-}
-
-/// The course's generic test. In each of three iterations, clients race to write for a second, and
-/// then the history is checked. Depending on `setup`, the partitions are then healed and all
-/// servers restart.
-pub(crate) async fn run_generic_test(sim: Sim, setup: TestParameters) {
-    let service = KvCluster::start(&sim, setup);
-    let KvCluster { tester, group } = &service;
-    let mut keys = if setup.has_random_keys { numbered_keys(100) } else { vec!["k".to_owned()] };
-    if setup.has_snapshots {
-        keys.iter_mut().for_each(|key| key.push_str(KEY_PADDING));
-    }
-    let is_faultless =
-        setup.reliability == Reliability::Reliable && !setup.has_restarts && !setup.has_partitions;
-    let (mut checker, mut total) = (service.create_client(), PutCounts::default());
-    let mut faults = sim.rng("faults");
-
-    for _ in 0..3 {
-        let (is_working, stop) = oneshot::channel();
-        let work = async {
-            let _step = sim.begin_step("waiting for the clients");
-            // Every check in this block is about the results of calls.
-            let _judging = sim.judge_rule();
-            let clients = (0..setup.clients).map(|_| service.create_client()).collect();
-            total += spawn_concurrent_writers(tester, clients, &keys, Duration::from_secs(1)).await;
-            if !setup.has_random_keys {
-                checker.check_put_counts(&keys[0], total, is_faultless).await;
-            }
-            tester.check_linearizable();
-            drop(is_working);
-        };
-        let partitions = async {
-            if setup.has_partitions {
-                sleep(Duration::from_secs(1)).await;
-                service.keep_partitioning(&mut faults, stop).await;
-                group.connect_all();
-                sleep(ELECTION_TIMEOUT).await;
-            }
-        };
-        tokio::join!(biased; partitions, work);
-
-        if setup.has_restarts {
-            service.restart_all().await;
-        }
-        if setup.has_snapshots {
-            service.check_logs_are_trimmed();
-        } else {
-            let size = group.snapshot_size();
-            sim.check(
-                size == 0,
-                format_args!(
-                    "snapshot too large ({size}), should not be used when maxraftstate = -1\n\
-                     snapshots are disabled in this test, but a server has saved one of {size} \
-                     bytes"
-                ),
-            );
-        }
-    }
-    tester.end_section();
 }

@@ -1,13 +1,17 @@
-//! The official tests of `rsm`.
+//! Part 4A: the replicated state machine.
+//!
+//! Ports the tests of this part from `src/kvraft1/rsm/rsm_test.go` of Spring 2026.
 
 use std::time::Duration;
 
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT, SUBMIT_TIMEOUT};
+use crate::harness::counter::{
+    Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT, SUBMIT_TIMEOUT,
+};
 
-pub(crate) const CASES: &[Case] = cases! {
+pub(super) const CASES: &[Case] = cases! {
     "rsm1" Official "TestBasic4A" basic_4a "Test RSM basic";
     "rsm1" Official "TestConcurrent4A" concurrent_4a "Test concurrent submit";
     "rsm1" Official "TestLeaderFailure4A" leader_failure_4a "Test Leader Failure";
@@ -15,10 +19,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Official "TestRestartReplay4A" restart_replay_4a "Test Restart";
     "rsm1" Official "TestShutdown4A" shutdown_4a "Test Shutdown";
     "rsm1" Official "TestRestartSubmit4A" restart_submit_4a "Test Restart and submit";
-    "rsm1" Official "TestSnapshot4C" snapshot_4c "Test creating and restoring snapshot";
 };
 
-const SECOND: Duration = Duration::from_secs(1);
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
 
 /// Checks that each of ten sequential increments returns the right value and reaches all servers.
 async fn basic_4a(sim: Sim) {
@@ -28,7 +31,7 @@ async fn basic_4a(sim: Sim) {
 }
 
 /// Increments a new counter, and checks each reply and all servers after each increment.
-async fn increment_and_check_up_to(counters: &CounterCluster, last: u64) {
+pub(crate) async fn increment_and_check_up_to(counters: &CounterCluster, last: u64) {
     for expected in 1..=last {
         let value = counters.increment().await;
         let sim = counters.tester.sim();
@@ -122,7 +125,7 @@ async fn restart_replay_4a(sim: Sim) {
 
 /// After a restart, the old entries are applied again. None of them may be mistaken for a new
 /// request.
-async fn check_counter_survives_restart(counters: &CounterCluster) {
+pub(crate) async fn check_counter_survives_restart(counters: &CounterCluster) {
     increment_and_check_up_to(counters, 100).await;
     counters.group.shutdown();
     sleep(SECOND).await;
@@ -152,7 +155,7 @@ async fn shutdown_4a(sim: Sim) {
 
 /// Crashes all servers while calls of `submit` are in progress. The calls are spread over the 20 ms
 /// before the crash. Otherwise they would all have completed by then, unlike in the course.
-async fn shutdown_while_submitting(counters: &CounterCluster) {
+pub(crate) async fn shutdown_while_submitting(counters: &CounterCluster) {
     let submits = counters.tester.run_all((0..100).map(|i| {
         let counters = counters.clone();
         async move {
@@ -173,35 +176,5 @@ async fn restart_submit_4a(sim: Sim) {
     counters.group.start_all().await;
     let value = counters.increment().await;
     counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
-    counters.tester.end_section();
-}
-
-/// Checks that snapshots keep the Raft state small, and that the counter survives a restart.
-async fn snapshot_4c(sim: Sim) {
-    const RAFT_STATE_BYTES_MAX: usize = 1000;
-    // In the course's sample runs, a command takes 17 ms or more and adds about 80 bytes to the
-    // log. Without this pause the log would grow five times as fast here, and could outgrow the
-    // limit between two checks of a server that looks at its size on a timer.
-    const PAUSE_AFTER_COMMAND: Duration = Duration::from_millis(5);
-    let counters = CounterCluster::start(&sim, Some(RAFT_STATE_BYTES_MAX));
-    for _ in 0..100 {
-        counters.increment().await;
-        sleep(PAUSE_AFTER_COMMAND).await;
-    }
-    counters.wait_for_value_on_servers(100, SERVER_COUNT).await;
-    let size = counters.group.largest_raft_state_bytes();
-    sim.check_with_symptom(
-        Symptom::LogTooLarge,
-        size <= 2 * RAFT_STATE_BYTES_MAX,
-        format_args!(
-            "logs were not trimmed ({size} > 2 * {RAFT_STATE_BYTES_MAX})\n\
-             the largest saved Raft state has {size} bytes, more than twice maxraftstate"
-        ),
-    );
-
-    counters.group.shutdown();
-    counters.group.start_all().await;
-    counters.increment().await;
-    counters.wait_for_value_on_servers(101, SERVER_COUNT).await;
     counters.tester.end_section();
 }

@@ -1,5 +1,4 @@
-//! Extra tests that lose one chosen message of a clerk or a lock, and the bounded scenarios in
-//! which `lab explore` tries every fault.
+//! Extra tests that lose one chosen message of a clerk or a lock.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering},
@@ -7,29 +6,33 @@ use std::{
 };
 
 use labrpc::Latency;
-use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::{
     sync::oneshot,
     time::{sleep, timeout},
 };
 
-use crate::api::{Clerk, Error, KvClerk, Version};
 use crate::{
-    Client, Reliability::Reliable, SERVER_NAME, Tester, client::result_name,
-    directed::HOLD_DURATION, events::TracedLock,
+    Client,
+    Reliability::Reliable,
+    SERVER_NAME, Tester,
+    harness::{
+        api::{Clerk, Error, KvClerk, Version},
+        client::result_name,
+        directed::HOLD_DURATION,
+        events::TracedLock,
+    },
 };
 
-pub(crate) const CASES: &[Case] = cases! {
+pub(super) const CASES: &[Case] = cases! {
     "kvsrv1" Extra "TestPutRules" put_rules "Test: Puts with old, current and future versions";
     "kvsrv1" Extra "TestResentPut" resent_put "Test: a Put is resent after it has taken effect";
     "kvsrv1" Extra "TestUncertainPut" uncertain_put "Test: a resent Put is rejected";
     "kvsrv1" Extra "TestLostMessages" lost_messages "Test: chosen requests and replies are lost";
-    "kvsrv1" World "TestWorldPuts" racing_puts "Test: a short scenario for fault search: two clients write";
     "lock1" Extra "TestLockLateAcquire" lock_late_acquire "Test: two clients see that the lock is free";
     "lock1" Extra "TestLockLostReply" lock_lost_reply "Test: the reply to a lock's Put is lost";
     "lock1" Extra "TestLockLostRace" lock_lost_race "Test: another client takes the lock first";
     "lock1" Extra "TestLockLateRelease" lock_late_release "Test: the lock is taken before release returns";
-    "lock1" World "TestWorldLock" racing_locks "Test: a short scenario for fault search: two clients lock";
 };
 
 /// How long a client must keep waiting for a lock that another client holds.
@@ -269,7 +272,7 @@ async fn race_for_lock(sim: Sim, name: &str, fault: Fault) {
 }
 
 /// Acquires a lock, checks that no other client holds it, and releases it after `duration`.
-async fn hold_lock(
+pub(crate) async fn hold_lock(
     tester: &Tester,
     story: &str,
     (mut clerk, mut lock): (FaultyClerk, TracedLock),
@@ -316,30 +319,5 @@ async fn lock_late_release(sim: Sim) {
         has_released.store(true, Ordering::Relaxed);
     };
     tokio::join!(biased; release, take_over);
-    tester.end_section();
-}
-
-/// The history is linearizable while two clients read and write one key.
-async fn racing_puts(sim: Sim) {
-    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    let [mut one, mut other] = [(); 2].map(|()| tester.create_client());
-    let race = async { tokio::join!(biased; one.read_and_write("k"), other.read_and_write("k")) };
-    tester.with_explored_faults(AllowedFaults::Network, race).await;
-    one.read_and_write("k").await;
-    tester.check_linearizable();
-    tester.end_section();
-}
-
-/// Two clients that ask for one lock hold it one after the other.
-async fn racing_locks(sim: Sim) {
-    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    let is_held = AtomicBool::new(false);
-    let hold = || {
-        let client = FaultyClerk::with_lock(&tester, "lock");
-        hold_lock(&tester, "Two clients asked for one lock.", client, &is_held, 2 * HOLD_DURATION)
-    };
-    let race = async { tokio::join!(biased; hold(), hold()) };
-    tester.with_explored_faults(AllowedFaults::Network, race).await;
-    hold().await;
     tester.end_section();
 }

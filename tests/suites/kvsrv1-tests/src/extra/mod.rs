@@ -1,6 +1,7 @@
 //! Extra tests for races between handlers. The virtual clock hides those between threads from the
 //! official tests.
 
+pub(crate) mod lost_messages;
 mod rules;
 
 use std::{pin::pin, sync::Arc, time::Duration};
@@ -15,12 +16,14 @@ use tokio::{
 };
 
 pub use self::rules::slow_peers::UncertainPut;
-use crate::api::KvClerk;
 use crate::{
     Reliability::Reliable,
     SERVER_NAME, Tester,
-    client::result_name,
-    solution::{adapter, start_server},
+    harness::{
+        api::KvClerk,
+        client::result_name,
+        solution::{adapter, start_server},
+    },
 };
 
 const CASES: &[Case] = cases! {
@@ -40,7 +43,7 @@ enum ServerLock {
 }
 
 pub(crate) fn cases() -> Vec<Case> {
-    [CASES, rules::server_and_lock::CASES, rules::slow_peers::CASES].concat()
+    [lost_messages::CASES, CASES, rules::server_and_lock::CASES, rules::slow_peers::CASES].concat()
 }
 
 /// Two Puts with the same version arrive at the same instant, and only one may succeed. With any

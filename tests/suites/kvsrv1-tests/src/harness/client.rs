@@ -10,7 +10,7 @@ use linearizability::versioned::{Input, Output};
 use serde::{Serialize, de::DeserializeOwned};
 use simulator::{Lock, Symptom};
 
-use crate::api::{Error, KvClerk, Version};
+use super::api::{Error, KvClerk, Version};
 use crate::{Endpoints, Tester};
 
 /// A clerk under test.

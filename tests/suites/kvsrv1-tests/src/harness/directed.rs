@@ -5,8 +5,11 @@ use std::{fmt::Display, panic::Location, pin::pin, time::Duration};
 use simulator::{AllowedFaults, RuleGuard, Symptom, finding};
 use tokio::time::{sleep, timeout};
 
-use crate::api::{Error, GetResult, KvClerk};
-use crate::{Client, Solution, TesterOf, client::result_name};
+use super::{
+    api::{Error, GetResult, KvClerk},
+    client::result_name,
+};
+use crate::{Client, Solution, TesterOf};
 
 /// How long a call may take in a directed test when nothing is in its way. It allows for several
 /// elections and for slow retries.

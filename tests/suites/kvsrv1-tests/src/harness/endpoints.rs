@@ -12,7 +12,7 @@ use labgob::fields::Contents;
 use labrpc::{End, Listener, Network};
 use simulator::Lock;
 
-use crate::events::trace_connection;
+use super::events::trace_connection;
 
 /// A client's endpoints, one per server name, each created on first use. An endpoint leads to a
 /// name, so it keeps working when the server restarts. Clones refer to the same endpoints.

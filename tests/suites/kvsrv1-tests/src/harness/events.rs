@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use clients::{Operation, Outcome, trace_operation_call, trace_operation_return};
 
-use crate::{
+use super::{
     api::KvClerk,
     solution::{Lock, adapter},
 };

@@ -5,10 +5,8 @@ use std::sync::OnceLock;
 use clients::OpaqueCall;
 use labrpc::{End, Server, tasks::on_behalf_of};
 
-use crate::{
-    SERVER_NAME,
-    api::{Clerk, DynClerk},
-};
+use super::api::{Clerk, DynClerk};
+use crate::SERVER_NAME;
 
 /// Creates a solution's server, clerks and locks.
 pub trait Adapter: Sync {

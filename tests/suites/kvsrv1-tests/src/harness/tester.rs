@@ -16,11 +16,11 @@ use protocol::Section;
 use rand::{RngExt, distr::Alphabetic, rngs::SmallRng};
 use simulator::{Lock, Sim};
 
-use crate::api::Clerk;
-use crate::{
-    Client, Endpoints,
+use super::{
+    api::Clerk,
     solution::{self, RegisteredSolution, Solution},
 };
+use crate::{Client, Endpoints};
 
 /// The name of the single server of Lab 2, which stores the configurations in Lab 5.
 pub const SERVER_NAME: &str = "server-0-0";

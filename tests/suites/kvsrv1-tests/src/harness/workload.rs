@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use simulator::Symptom;
 use tokio::time::Instant;
 
-use crate::api::{Error, KvClerk, Version};
+use super::api::{Error, KvClerk, Version};
 use crate::{Client, Tester};
 
 /// How many Puts have succeeded, and how many returned `ErrMaybe`.

@@ -1,4 +1,6 @@
-//! The official tests of the server and its clerk.
+//! The part `kvsrv1`: the server and its clerk.
+//!
+//! Ports `src/kvsrv1/kvsrv_test.go` of Spring 2026.
 
 use std::time::Duration;
 
@@ -6,17 +8,19 @@ use labrpc::Latency;
 use protocol::Clock;
 use simulator::{Case, Sim, Symptom, cases};
 
-use crate::api::{Error, KvClerk};
 use crate::{
     Reliability::{Reliable, Unreliable},
     SERVER_NAME, Tester,
-    client::result_name,
-    memory::HeapMeasurement,
-    solution::{adapter, start_server},
+    harness::{
+        api::{Error, KvClerk},
+        client::result_name,
+        memory::HeapMeasurement,
+        solution::{adapter, start_server},
+    },
     spawn_concurrent_writers,
 };
 
-pub(crate) const CASES: &[Case] = cases! {
+pub(super) const CASES: &[Case] = cases! {
     "kvsrv1" Official "TestReliablePut" reliable_put "One client and reliable Put";
     "kvsrv1" Official "TestPutConcurrentReliable" put_concurrent_reliable "Test: many clients racing to put values to the same key";
     "kvsrv1" Official "TestMemPutManyClientsReliable" mem_put_many_clients_reliable "Test: memory use many put clients";
@@ -47,7 +51,12 @@ async fn reliable_put(sim: Sim) {
 }
 
 #[track_caller]
-fn expect_error<T>(sim: &Sim, operation: &str, result: Result<T, Error>, expected: Error) {
+pub(crate) fn expect_error<T>(
+    sim: &Sim,
+    operation: &str,
+    result: Result<T, Error>,
+    expected: Error,
+) {
     let name = result_name(&result);
     sim.check_with_symptom(
         Symptom::WrongResult,

@@ -1,4 +1,6 @@
-//! The official tests of the lock.
+//! The part `lock1`: the lock.
+//!
+//! Ports `src/kvsrv1/lock/lock_test.go` of Spring 2026.
 
 use std::{sync::Arc, time::Duration};
 
@@ -6,15 +8,17 @@ use labrpc::Latency;
 use simulator::{Case, Lock, RuleGuard, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::api::{Clerk, Error, KvClerk, Version};
 use crate::{
     Client,
     Reliability::{self, Reliable, Unreliable},
     Tester,
-    events::TracedLock,
+    harness::{
+        api::{Clerk, Error, KvClerk, Version},
+        events::TracedLock,
+    },
 };
 
-pub(crate) const CASES: &[Case] = cases! {
+pub(super) const CASES: &[Case] = cases! {
     "lock1" Official "TestReliableBasic" reliable_basic "Test: a single Acquire and Release";
     "lock1" Official "TestReliableNested" reliable_nested "Test: one client, two locks";
     "lock1" Official "TestOneClientReliable" one_client_reliable "Test: 1 lock clients";
@@ -23,10 +27,10 @@ pub(crate) const CASES: &[Case] = cases! {
     "lock1" Official "TestManyClientsUnreliable" many_clients_unreliable "Test: 10 lock clients";
 };
 
-const LOCK_NAME_LENGTH: usize = 12;
+pub(crate) const LOCK_NAME_LENGTH: usize = 12;
 
 /// The key to which a client writes its number while it holds the lock.
-const HOLDER_KEY: &str = "l0";
+pub(crate) const HOLDER_KEY: &str = "l0";
 
 /// Acquires and releases one lock on a reliable network.
 async fn reliable_basic(sim: Sim) {
@@ -80,7 +84,7 @@ async fn many_clients_unreliable(sim: Sim) {
 
 /// The clients that hold the lock, as the test sees them without asking the server.
 #[derive(Default)]
-struct Holders {
+pub(crate) struct Holders {
     count: usize,
     /// Set once two clients have held the lock together. Before that, a wrong result may be the
     /// fault of the clerk or the server.
@@ -98,7 +102,11 @@ impl Holders {
 }
 
 /// Lets several clients compete for one lock for two seconds.
-async fn run_clients_competing_for_lock(sim: Sim, clients: usize, reliability: Reliability) {
+pub(crate) async fn run_clients_competing_for_lock(
+    sim: Sim,
+    clients: usize,
+    reliability: Reliability,
+) {
     let tester = Tester::with_server(&sim, reliability, Latency::Jitter);
     let names = [(); 2].map(|()| tester.random_letters(LOCK_NAME_LENGTH));
     let deadline = Instant::now() + Duration::from_secs(2);
@@ -119,7 +127,7 @@ async fn run_clients_competing_for_lock(sim: Sim, clients: usize, reliability: R
 
 /// Runs one client, which acquires and releases a lock until `deadline`, and checks each time that
 /// no other client holds it.
-async fn acquire_and_release_until_deadline(
+pub(crate) async fn acquire_and_release_until_deadline(
     sim: Sim,
     me: usize,
     mut client: Client<Clerk>,
@@ -165,7 +173,12 @@ async fn acquire_and_release_until_deadline(
     }
 }
 
-async fn write_lock_holder(client: &mut Client<Clerk>, me: usize, holder: &str, version: Version) {
+pub(crate) async fn write_lock_holder(
+    client: &mut Client<Clerk>,
+    me: usize,
+    holder: &str,
+    version: Version,
+) {
     match client.put(HOLDER_KEY, holder, version).await {
         Ok(()) | Err(Error::Maybe) => {}
         Err(error) => client.tester.sim().fail_with_symptom(

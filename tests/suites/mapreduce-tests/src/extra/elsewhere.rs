@@ -3,8 +3,8 @@
 
 use simulator::{Case, Sim, cases};
 
-use super::{
-    harness::temp_dir_on_other_file_system,
+use crate::harness::{
+    job::temp_dir_on_other_file_system,
     small_job::{JOB_TIME_MAX, SmallJob},
 };
 

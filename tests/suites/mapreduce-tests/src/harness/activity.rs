@@ -4,7 +4,7 @@
 use std::{collections::VecDeque, fs, path::Path, time::Duration};
 
 /// The time between two samples of a process.
-pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 /// A process is judged by this many of its latest samples, which span two seconds.
 const SAMPLE_COUNT: usize = 5;
 /// A process is busy if it uses this many hundredths of a second of CPU time during those samples.
@@ -16,7 +16,7 @@ const BUSY_PRINTS_MIN: u64 = 1000;
 
 /// What a process has done in the last two seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Activity {
+pub(crate) enum Activity {
     /// It has kept using the CPU, or has printed without a pause.
     Busy,
     /// It has printed now and then.
@@ -29,7 +29,7 @@ pub(super) enum Activity {
 
 /// The state of a process at one moment.
 #[derive(Clone, Copy)]
-pub(super) struct Sample {
+pub(crate) struct Sample {
     /// The CPU time that it has used, in hundredths of a second, if the system reports that.
     ticks: Option<u64>,
     is_runnable: bool,
@@ -39,24 +39,24 @@ pub(super) struct Sample {
 
 impl Sample {
     /// Samples a process that has printed this many lines so far.
-    pub(super) fn take(pid: i32, prints: u64) -> Self {
+    pub(crate) fn take(pid: i32, prints: u64) -> Self {
         Self { ticks: cpu_ticks(pid), is_runnable: has_runnable_thread(pid), prints }
     }
 }
 
 /// The latest samples of a process.
 #[derive(Default)]
-pub(super) struct Samples(VecDeque<Sample>);
+pub(crate) struct Samples(VecDeque<Sample>);
 
 impl Samples {
-    pub(super) fn add(&mut self, sample: Sample) {
+    pub(crate) fn add(&mut self, sample: Sample) {
         if self.0.len() == SAMPLE_COUNT {
             self.0.pop_front();
         }
         self.0.push_back(sample);
     }
 
-    pub(super) fn activity(&self) -> Activity {
+    pub(crate) fn activity(&self) -> Activity {
         let (Some(first), Some(last)) = (self.0.front(), self.0.get(SAMPLE_COUNT - 1)) else {
             return Activity::Unknown;
         };
@@ -74,7 +74,7 @@ impl Samples {
 }
 
 /// Returns whether `/proc` shows a thread that is running, or waiting for a CPU or the disk.
-pub(super) fn has_runnable_thread(pid: i32) -> bool {
+pub(crate) fn has_runnable_thread(pid: i32) -> bool {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
     let mut states = threads.filter_map(|thread| read_stat(&thread.path()));
     states.any(|fields| fields.starts_with(['R', 'D']))

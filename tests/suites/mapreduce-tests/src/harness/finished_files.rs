@@ -16,7 +16,7 @@ use super::test_folder::find_files;
 const TIMESTAMP_RESOLUTION: Duration = Duration::from_millis(20);
 
 /// The nonempty files of a folder at one moment, each with its path in that folder.
-pub(super) struct FinishedFiles(Vec<(PathBuf, File, Version)>);
+pub(crate) struct FinishedFiles(Vec<(PathBuf, File, Version)>);
 
 struct Version {
     modified: SystemTime,
@@ -36,7 +36,7 @@ impl Version {
 
 impl FinishedFiles {
     /// Opens the files at any depth below `folder`.
-    pub(super) async fn open(folder: &Path) -> Self {
+    pub(crate) async fn open(folder: &Path) -> Self {
         let open = |path: PathBuf| {
             let mut file = File::open(&path).ok()?;
             let version = Version::read(&mut file).ok()?;
@@ -50,7 +50,7 @@ impl FinishedFiles {
 
     /// Returns the first name of a file whose contents have been written again. A file with other
     /// contents, such as a log, is not the result of a repeated task.
-    pub(super) fn find_rewritten(self) -> Option<PathBuf> {
+    pub(crate) fn find_rewritten(self) -> Option<PathBuf> {
         let rewritten = self.0.into_iter().filter_map(|(name, mut file, old)| {
             let new = Version::read(&mut file).ok()?;
             (new.modified != old.modified && new.sorted_bytes == old.sorted_bytes).then_some(name)

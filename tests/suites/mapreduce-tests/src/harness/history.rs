@@ -18,12 +18,12 @@ const ENTRIES_PER_END_MAX: usize = 2000;
 const PRINT_BYTES_MAX: usize = 400;
 
 /// Returns the time on the clock that all processes share.
-pub(super) fn micros_since_1970() -> u64 {
+pub(crate) fn micros_since_1970() -> u64 {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64
 }
 
 /// Removes the event with which `line` ends, and returns it. What remains is an unfinished print.
-pub(super) fn split_off_event(line: &mut Vec<u8>) -> Option<Vec<u8>> {
+pub(crate) fn split_off_event(line: &mut Vec<u8>) -> Option<Vec<u8>> {
     // Searching costs more than anything else that happens to a print, so first look at the end.
     let candidate = line.ends_with(b"}]\n").then_some(&*line)?;
     let start = candidate.windows(EVENT_PREFIX.len()).rposition(|bytes| bytes == EVENT_PREFIX)?;
@@ -31,20 +31,20 @@ pub(super) fn split_off_event(line: &mut Vec<u8>) -> Option<Vec<u8>> {
 }
 
 /// Removes and returns the end of an unfinished `line`, if an event may begin there.
-pub(super) fn split_off_unfinished_event(line: &mut Vec<u8>) -> Vec<u8> {
+pub(crate) fn split_off_unfinished_event(line: &mut Vec<u8>) -> Vec<u8> {
     let distance = line.iter().rev().take(EVENT_BYTES_MAX).position(|it| *it == EVENT_PREFIX[0]);
     distance.map_or_else(Vec::new, |distance| line.split_off(line.len() - 1 - distance))
 }
 
 /// An event of a process, with its time in microseconds since 1970.
-pub(super) struct ProcessEvent {
-    pub(super) at: u64,
-    pub(super) name: String,
-    pub(super) fields: Value,
+pub(crate) struct ProcessEvent {
+    pub(crate) at: u64,
+    pub(crate) name: String,
+    pub(crate) fields: Value,
 }
 
 impl ProcessEvent {
-    pub(super) fn new(at: u64, name: &str, fields: Value) -> Self {
+    pub(crate) fn new(at: u64, name: &str, fields: Value) -> Self {
         Self { at, name: name.to_owned(), fields }
     }
 }
@@ -59,7 +59,7 @@ enum Entry {
 
 /// A process's prints and events. Only the beginning and the end of a long history are kept.
 #[derive(Default)]
-pub(super) struct History {
+pub(crate) struct History {
     first: Vec<Entry>,
     omitted: u64,
     last: VecDeque<Entry>,
@@ -69,7 +69,7 @@ pub(super) struct History {
 }
 
 impl History {
-    pub(super) fn add_print(&mut self, line: &[u8]) {
+    pub(crate) fn add_print(&mut self, line: &[u8]) {
         let line = line.trim_ascii_end();
         if !line.is_empty() {
             let beginning = line[..line.len().min(PRINT_BYTES_MAX)].to_vec();
@@ -80,28 +80,28 @@ impl History {
     }
 
     /// Adds an event that `split_off_event` has returned.
-    pub(super) fn add_reported_event(&mut self, event: Vec<u8>) {
+    pub(crate) fn add_reported_event(&mut self, event: Vec<u8>) {
         self.last_event_at = micros_since_1970();
         self.add(Entry::Event(event));
     }
 
     /// Adds something that the test does to the process now.
-    pub(super) fn add_action(&mut self, name: &str) {
+    pub(crate) fn add_action(&mut self, name: &str) {
         self.add_reported_event(json!([micros_since_1970(), name, {}]).to_string().into_bytes());
     }
 
     /// Returns how many lines the process has printed, including those that are not kept.
-    pub(super) fn print_count(&self) -> u64 {
+    pub(crate) fn print_count(&self) -> u64 {
         self.print_count
     }
 
     /// Returns when the last print was added, or 0 if there is none.
-    pub(super) fn last_print_at(&self) -> u64 {
+    pub(crate) fn last_print_at(&self) -> u64 {
         self.last_print_at
     }
 
     /// Returns when the last event other than a print was added, or 0 if there is none.
-    pub(super) fn last_event_at(&self) -> u64 {
+    pub(crate) fn last_event_at(&self) -> u64 {
         self.last_event_at
     }
 
@@ -117,7 +117,7 @@ impl History {
     }
 
     /// Returns the events in order, with the event `omitted` in the place of any that are not kept.
-    pub(super) fn events(&self) -> Vec<ProcessEvent> {
+    pub(crate) fn events(&self) -> Vec<ProcessEvent> {
         let decode = |entry: &Entry| match entry {
             Entry::Print(at, line) => {
                 let text = String::from_utf8_lossy(line);

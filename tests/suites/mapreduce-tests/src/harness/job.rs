@@ -21,7 +21,6 @@ use simulator::{Sim, StepGuard};
 use tokio::process::Command;
 
 use super::{
-    interface::{COORDINATOR, SEQUENTIAL, WORKER},
     panic_verdict::{PanicRecord, PanicReporter, PanicVerdict},
     process::Process,
     solution::{Adapter, RegisteredSolution, Solution},
@@ -29,11 +28,12 @@ use super::{
     stuck_job,
     test_folder::{self, TestFolder},
 };
+use crate::interface::{COORDINATOR, SEQUENTIAL, WORKER};
 
 /// In the course's script, workers start this long after the coordinator.
 const WORKER_START_DELAY: Duration = Duration::from_secs(1);
 /// The polling interval when waiting for another process to do something.
-pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(2);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The seed of the generated input texts.
 const INPUT_TEXT_SEED: u64 = 6824;
 /// The application that makes its worker exit or stall at random.
@@ -57,7 +57,7 @@ pub struct Harness<S> {
     pub real_books: bool,
     started: ProcessList,
     worker_panics: PanicVerdict,
-    pub(super) panics: PanicRecord,
+    pub(crate) panics: PanicRecord,
     /// A lower bound on the size of the correct output for the books.
     output_bytes_min: Arc<AtomicU64>,
     solution: PhantomData<fn() -> S>,
@@ -70,7 +70,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Works like `new`, for a test that writes its own input files.
-    pub(super) fn without_books(sim: &Sim, name: &'static str) -> Self {
+    pub(crate) fn without_books(sim: &Sim, name: &'static str) -> Self {
         Self::in_folder(sim, name, create_temporary_folder())
     }
 
@@ -115,20 +115,20 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Runs all further jobs in `root`, and removes the files of the earlier ones.
-    pub(super) fn move_to(&mut self, root: TestFolder) {
+    pub(crate) fn move_to(&mut self, root: TestFolder) {
         prepare_folder(&self.sim, &self.started, root.path());
         self.root = root;
     }
 
     /// Lets workers end with a panic. This is for extra tests that apply to any design, and that
     /// ignore the workers' exit statuses.
-    pub(super) fn ignoring_worker_panics(self) -> Self {
+    pub(crate) fn ignoring_worker_panics(self) -> Self {
         Self { worker_panics: PanicVerdict::Ignored, ..self }
     }
 
     /// Makes the test fail early if all workers fail and leave the job unfinished. This is for
     /// tests that run one job on the books, and replace no worker.
-    pub(super) fn ending_if_all_workers_fail(self) -> Self {
+    pub(crate) fn ending_if_all_workers_fail(self) -> Self {
         let (sim, processes) = (self.sim.clone(), self.started.clone());
         let (folder, bytes_min) = (self.working_directory(), Arc::clone(&self.output_bytes_min));
         tokio::spawn(async move {
@@ -141,7 +141,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Returns a sentence about a process that has failed or is silent, if there is one.
-    pub(super) fn headline(&self) -> Option<String> {
+    pub(crate) fn headline(&self) -> Option<String> {
         self.started.headline()
     }
 
@@ -249,7 +249,7 @@ impl<S: Solution> Harness<S> {
 
     /// Starts a coordinator that may reassign a task after one second. A coordinator that ignores
     /// the variable `MR_TIMEOUT` waits the usual ten seconds.
-    pub(super) fn coordinator_with_short_task_timeout(&self, files: &[String]) -> Process {
+    pub(crate) fn coordinator_with_short_task_timeout(&self, files: &[String]) -> Process {
         self.start_with_variable(COORDINATOR, ("MR_TIMEOUT", 1), files)
     }
 
@@ -478,7 +478,7 @@ fn lab_command(program: &str, arguments: &[impl AsRef<OsStr>], folder: &Path) ->
 /// Returns whether the test prints the same lines as the course's test script. The tests of Spring
 /// 2026 do not, because that course no longer has the script.
 fn prints_script_lines(sim: &Sim) -> bool {
-    sim.part() != super::spring_2026::LAB_PART
+    sim.part() != crate::official::spring_2026::LAB_PART
 }
 
 /// Returns whether this is the name of a job's output file.
@@ -493,7 +493,7 @@ pub fn to_owned_arguments(arguments: &[&str]) -> Vec<String> {
 }
 
 /// Describes the first difference between two sorted lists of lines.
-pub(super) fn describe_first_difference(merged: &[String], correct: &[String]) -> String {
+pub(crate) fn describe_first_difference(merged: &[String], correct: &[String]) -> String {
     let at = merged.iter().zip(correct).take_while(|(a, b)| a == b).count();
     let (found, wanted) = (merged.get(at), correct.get(at));
     let what = match (found, wanted) {
@@ -516,7 +516,7 @@ fn create_temporary_folder() -> TestFolder {
 
 /// Creates a directory on a different file system from the system's temporary directory. Returns
 /// `None` if no such file system is writable.
-pub(super) fn temp_dir_on_other_file_system() -> Option<TestFolder> {
+pub(crate) fn temp_dir_on_other_file_system() -> Option<TestFolder> {
     let device = |folder: &Path| fs::metadata(folder).map(|metadata| metadata.dev()).ok();
     // Some programs look up the temporary directory, and others assume `/tmp`.
     let temporary = [env::temp_dir(), "/tmp".into()].map(|folder| device(&folder));

@@ -6,16 +6,16 @@ use std::{fs, path::Path};
 use serde::Deserialize;
 
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     /// The time of the event, in seconds since 1970.
-    pub(super) at: f64,
+    pub(crate) at: f64,
     /// The process ID of the worker, if the event involves one.
-    pub(super) worker: Option<u32>,
-    pub(super) event: Event,
+    pub(crate) worker: Option<u32>,
+    pub(crate) event: Event,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub(super) enum Event {
+pub(crate) enum Event {
     Began { maps: u32, reduces: u32, done: Vec<Task> },
     Given(Task),
     Reported(Task),
@@ -24,13 +24,13 @@ pub(super) enum Event {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-pub(super) enum Task {
+pub(crate) enum Task {
     Map(u32),
     Reduce(u32),
 }
 
 /// Returns the complete entries of a journal, or none if the file does not exist.
-pub(super) fn read(path: &Path) -> Vec<Entry> {
+pub(crate) fn read(path: &Path) -> Vec<Entry> {
     let bytes = fs::read(path).unwrap_or_default();
     bytes
         .split(|&byte| byte == b'\n')

@@ -12,29 +12,29 @@ const END_BYTES: usize = 100_000;
 const GAP: &str = "\n[the process printed more than 2 MB, so lines are left out here]\n";
 
 /// A log that is being written.
-pub(super) struct LogFile {
+pub(crate) struct LogFile {
     file: File,
     length: u64,
 }
 
 impl LogFile {
-    pub(super) fn create(path: &Path) -> io::Result<Self> {
+    pub(crate) fn create(path: &Path) -> io::Result<Self> {
         let file = File::options().read(true).write(true).create(true).truncate(true).open(path)?;
         Ok(Self { file, length: 0 })
     }
 
-    pub(super) fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.file.write_all_at(bytes, self.length)?;
         self.length += bytes.len() as u64;
         Ok(())
     }
 
-    pub(super) fn is_too_long(&self) -> bool {
+    pub(crate) fn is_too_long(&self) -> bool {
         self.length > LOG_BYTES_MAX
     }
 
     /// Shortens a log that is too long. Its end is kept, because a process's error comes last.
-    pub(super) fn remove_middle(&mut self) -> io::Result<()> {
+    pub(crate) fn remove_middle(&mut self) -> io::Result<()> {
         let mut end = vec![0; END_BYTES];
         self.file.read_exact_at(&mut end, self.length - END_BYTES as u64)?;
         let first_line = end.iter().position(|byte| *byte == b'\n').map_or(0, |at| at + 1);
@@ -46,7 +46,7 @@ impl LogFile {
 }
 
 /// Returns what follows the gap in the text of a log, or `None` if nothing is left out.
-pub(super) fn end_after_gap(text: &str) -> Option<&str> {
+pub(crate) fn end_after_gap(text: &str) -> Option<&str> {
     text.split_once(GAP).map(|(_, end)| end)
 }
 

@@ -20,10 +20,10 @@ use tokio::{
     task::JoinHandle,
 };
 
-use super::interface::SOCKET;
+use crate::interface::SOCKET;
 
 /// A running relay. Dropping it closes its connections, and puts the coordinator's socket back.
-pub(super) struct LossyLink {
+pub(crate) struct LossyLink {
     socket: PathBuf,
     state: Arc<LinkState>,
     task: JoinHandle<()>,
@@ -38,7 +38,7 @@ struct LinkState {
 
 impl LossyLink {
     /// Moves the socket out of the working directory `folder`, and listens in its place.
-    pub(super) fn insert(folder: &Path) -> io::Result<Self> {
+    pub(crate) fn insert(folder: &Path) -> io::Result<Self> {
         let (socket, moved_socket) = (folder.join(SOCKET), folder.with_file_name(SOCKET));
         fs::rename(&socket, &moved_socket)?;
         let listener = UnixListener::bind(&socket)?;
@@ -48,12 +48,12 @@ impl LossyLink {
     }
 
     /// Discards all further bytes, but leaves the connections open.
-    pub(super) fn cut(&self) {
+    pub(crate) fn cut(&self) {
         self.state.is_cut.send_replace(true);
     }
 
     /// Returns whether a worker has sent anything since the cut.
-    pub(super) fn has_lost_bytes(&self) -> bool {
+    pub(crate) fn has_lost_bytes(&self) -> bool {
         self.state.has_lost_bytes.load(Ordering::Relaxed)
     }
 }

@@ -8,14 +8,15 @@ use std::{path::PathBuf, sync::Arc};
 use protocol::FailureKind;
 use simulator::{Lock, Sim};
 
-use super::{interface::COORDINATOR, panics::Panic, started::ProcessList, stuck_job};
+use super::{panics::Panic, started::ProcessList, stuck_job};
+use crate::interface::COORDINATOR;
 
 /// The start of the panic message of a function that a guided handout leaves to the student.
 const UNWRITTEN_FUNCTION_PREFIX: &str = "not yet implemented: Lab ";
 
 /// The effect of a panic that does not stop the job.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum PanicVerdict {
+pub(crate) enum PanicVerdict {
     Failure,
     Warning,
     Ignored,
@@ -23,7 +24,7 @@ pub(super) enum PanicVerdict {
 
 /// What a test knows about the panics of all its processes. Clones share the same record.
 #[derive(Clone, Default)]
-pub(super) struct PanicRecord(Arc<Lock<PanicState>>);
+pub(crate) struct PanicRecord(Arc<Lock<PanicState>>);
 
 #[derive(Default)]
 struct PanicState {
@@ -35,13 +36,13 @@ struct PanicState {
 
 impl PanicRecord {
     /// Lets every process panic from now on, even the coordinator.
-    pub(super) fn ignore_from_now_on(&self) {
+    pub(crate) fn ignore_from_now_on(&self) {
         self.0.lock().is_ignoring = true;
     }
 
     /// Makes a worker's panic, if there was one, the failure of a test that is about to fail with
     /// the message `story`.
-    pub(super) fn blame_worker_panic(&self, sim: &Sim, story: &str) {
+    pub(crate) fn blame_worker_panic(&self, sim: &Sim, story: &str) {
         let first = self.0.lock().first.take();
         if let Some(Panic { file, line, message }) = first {
             let message = format!("{message}\nThis was a worker's panic. {story}");
@@ -52,17 +53,17 @@ impl PanicRecord {
 
 /// Reports the panics of one process.
 #[derive(Clone)]
-pub(super) struct PanicReporter {
-    pub(super) sim: Sim,
-    pub(super) verdict: PanicVerdict,
-    pub(super) processes: ProcessList,
-    pub(super) record: PanicRecord,
+pub(crate) struct PanicReporter {
+    pub(crate) sim: Sim,
+    pub(crate) verdict: PanicVerdict,
+    pub(crate) processes: ProcessList,
+    pub(crate) record: PanicRecord,
     /// The working directory of the process.
-    pub(super) folder: PathBuf,
+    pub(crate) folder: PathBuf,
 }
 
 impl PanicReporter {
-    pub(super) fn report(&self, panic: Panic) {
+    pub(crate) fn report(&self, panic: Panic) {
         if self.record.0.lock().is_ignoring {
             return;
         }

@@ -11,22 +11,22 @@ const MESSAGE_BYTES_MAX: usize = 100_000;
 
 /// A panic of another process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Panic {
-    pub(super) file: String,
-    pub(super) line: u32,
-    pub(super) message: String,
+pub(crate) struct Panic {
+    pub(crate) file: String,
+    pub(crate) line: u32,
+    pub(crate) message: String,
 }
 
 /// Reads a process's output line by line and detects the first panic.
 #[derive(Default)]
-pub(super) struct PanicDetector {
+pub(crate) struct PanicDetector {
     /// The panic whose message is currently being read.
     coming: Option<Panic>,
 }
 
 impl PanicDetector {
     /// Processes one more line. Returns a panic once its message is complete.
-    pub(super) fn process_line(&mut self, line: &str) -> Option<Panic> {
+    pub(crate) fn process_line(&mut self, line: &str) -> Option<Panic> {
         let line = line.trim_end();
         match &mut self.coming {
             None => self.coming = parse_panic_line(line),
@@ -41,13 +41,13 @@ impl PanicDetector {
     }
 
     /// Handles the end of the output, and returns the panic that was being read, if any.
-    pub(super) fn finish(self) -> Option<Panic> {
+    pub(crate) fn finish(self) -> Option<Panic> {
         self.coming
     }
 }
 
 /// Returns the first panic in a process's complete output.
-pub(super) fn first_panic_in_log(text: &str) -> Option<Panic> {
+pub(crate) fn first_panic_in_log(text: &str) -> Option<Panic> {
     let mut listener = PanicDetector::default();
     text.lines().find_map(|line| listener.process_line(line)).or_else(|| listener.finish())
 }

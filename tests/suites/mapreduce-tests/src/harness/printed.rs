@@ -11,7 +11,7 @@ use super::{
 };
 
 /// The prefix of the programs' error messages.
-pub(super) const ERROR_MESSAGE_PREFIX: &str = "error: ";
+pub(crate) const ERROR_MESSAGE_PREFIX: &str = "error: ";
 /// The prefix with which Rust prints the error that `main` returns.
 const MAIN_ERROR_PREFIX: &str = "Error: ";
 /// The prefix with which Rust reports a panic or a stack overflow.
@@ -22,7 +22,7 @@ const STACK_OVERFLOW_SUFFIX: &str = " has overflowed its stack";
 const MESSAGE_CHARS_MAX: usize = 400;
 
 /// Says how a process has failed, as a sentence without its subject and its full stop.
-pub(super) fn describe_failed_exit(status: ExitStatus, text: &str) -> String {
+pub(crate) fn describe_failed_exit(status: ExitStatus, text: &str) -> String {
     let is_abort = status.signal() == Some(Signal::SIGABRT as i32);
     if is_abort && text.lines().any(|line| line.ends_with(STACK_OVERFLOW_SUFFIX)) {
         return "had a stack overflow. The usual reasons are endless recursion and a very large \
@@ -43,7 +43,7 @@ pub(super) fn describe_failed_exit(status: ExitStatus, text: &str) -> String {
 }
 
 /// Returns a process's panic or last error in one line.
-pub(super) fn panic_or_error(text: &str) -> Option<String> {
+pub(crate) fn panic_or_error(text: &str) -> Option<String> {
     describe_panic(text).or_else(|| last_error(text))
 }
 
@@ -69,7 +69,7 @@ fn shortened(message: &str) -> String {
 }
 
 /// Returns what a process printed before the error, panic or stack overflow that ended it.
-pub(super) fn before_error(text: &str) -> &str {
+pub(crate) fn before_error(text: &str) -> &str {
     let start_of_last = |prefix: &str| {
         let later = text.rfind(&format!("\n{prefix}"));
         later.or(text.starts_with(prefix).then_some(0))
@@ -79,13 +79,13 @@ pub(super) fn before_error(text: &str) -> &str {
 }
 
 /// Returns the last `count` different lines of a log, with repeats folded.
-pub(super) fn last_lines(text: &str, count: usize) -> Vec<String> {
+pub(crate) fn last_lines(text: &str, count: usize) -> Vec<String> {
     prints::last_lines(end_after_gap(text).unwrap_or(text), count)
 }
 
 /// Returns the remark that belongs to the [`last_lines`] of a log, whose counts are too low if it
 /// has a gap. Returns an empty string for a complete log.
-pub(super) fn remark_on_gap(text: &str) -> &'static str {
+pub(crate) fn remark_on_gap(text: &str) -> &'static str {
     if end_after_gap(text).is_some() { " (at the end of its shortened log)" } else { "" }
 }
 

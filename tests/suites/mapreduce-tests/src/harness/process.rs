@@ -26,14 +26,14 @@ use tokio::{
 
 use super::{
     activity::{self, SAMPLE_INTERVAL},
-    harness::POLL_INTERVAL,
     history::{split_off_event, split_off_unfinished_event},
-    interface::SEQUENTIAL,
+    job::POLL_INTERVAL,
     log_file::LogFile,
     panic_verdict::PanicReporter,
     panics::PanicDetector,
     started::ProcessHandle,
 };
+use crate::interface::SEQUENTIAL;
 
 /// A longer line is handled in pieces, because a loop with `print!` may never end its line.
 const LINE_BYTES_MAX: u64 = 64 << 10;
@@ -57,7 +57,7 @@ pub struct Process {
 impl Process {
     /// Starts `command`, which runs the lab's `program`. `numbered` is an environment variable to
     /// set, with its numeric value.
-    pub(super) fn start(
+    pub(crate) fn start(
         mut command: Command,
         program: &str,
         numbered: Option<(&str, usize)>,
@@ -134,7 +134,7 @@ impl Process {
     /// Waits until the process, which has created its socket, also listens on it. A connection
     /// would be refused in between, and a trial connection might confuse the process. Where `/proc`
     /// does not tell, this waits for a second, as the course does.
-    pub(super) async fn wait_until_listening(&self) {
+    pub(crate) async fn wait_until_listening(&self) {
         for _ in 0..LISTEN_POLLS_MAX {
             if self.is_known_to_listen() {
                 return;
@@ -156,13 +156,13 @@ impl Process {
     }
 
     /// Returns whether `/proc` shows a thread that is running, or waiting for a CPU or the disk.
-    pub(super) fn is_known_to_be_busy(&self) -> bool {
+    pub(crate) fn is_known_to_be_busy(&self) -> bool {
         activity::has_runnable_thread(self.pid)
     }
 
     /// Waits until a signal has stopped the process. Returns false if it exits instead, and then
     /// the process cannot be waited for again.
-    pub(super) async fn wait_until_stopped(&self) -> bool {
+    pub(crate) async fn wait_until_stopped(&self) -> bool {
         let flags = WaitPidFlag::WUNTRACED | WaitPidFlag::WNOHANG;
         loop {
             match waitpid(Pid::from_raw(self.pid), Some(flags)) {

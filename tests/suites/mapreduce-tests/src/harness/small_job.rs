@@ -11,26 +11,26 @@ use simulator::Sim;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
-    harness::{JobHarness, describe_first_difference, is_result_file_name},
-    interface::{SEQUENTIAL, SOCKET},
+    job::{JobHarness, describe_first_difference, is_result_file_name},
     process::Process,
     test_folder::{TestFolder, read_text},
 };
+use crate::interface::{SEQUENTIAL, SOCKET};
 
 /// The time after which the lab reassigns a task.
-pub(super) const TASK_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const TASK_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time limit for the next call of `map` or `reduce`, if no task has to time out first.
-pub(super) const STEP_TIME_MAX: Duration = TASK_TIMEOUT;
+pub(crate) const STEP_TIME_MAX: Duration = TASK_TIMEOUT;
 /// The time limit for getting a task that nobody has. It ends before a running task times out.
-pub(super) const FREE_TASK_TIME_MAX: Duration = Duration::from_secs(8);
+pub(crate) const FREE_TASK_TIME_MAX: Duration = Duration::from_secs(8);
 /// The time limit for reassigning a task. It allows for a coordinator that looks for expired tasks
 /// only every ten seconds, and for a worker that polls.
-pub(super) const REASSIGNMENT_TIME_MAX: Duration = Duration::from_secs(22);
+pub(crate) const REASSIGNMENT_TIME_MAX: Duration = Duration::from_secs(22);
 /// The time limit for the end of a job. It allows for one task that times out.
-pub(super) const JOB_TIME_MAX: Duration = Duration::from_secs(30);
+pub(crate) const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 /// How long a test watches for something that must not happen. The course's coordinator takes up to
 /// two seconds to exit.
-pub(super) const WATCH_TIME: Duration = Duration::from_secs(3);
+pub(crate) const WATCH_TIME: Duration = Duration::from_secs(3);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The most that one poll counts towards a time limit. If it took longer, the machine has stalled,
@@ -48,17 +48,17 @@ const WORDS_FOR_ALL_PARTITIONS: &str = "a b c d e f g h i j k l m n o p q r s t 
 
 /// Returns the texts of `count` input files. They differ, so that the output shows if one of them
 /// is mapped in place of another.
-pub(super) fn texts(count: usize) -> Vec<String> {
+pub(crate) fn texts(count: usize) -> Vec<String> {
     let text = |number| format!("{WORDS_FOR_ALL_PARTITIONS}{}", " more".repeat(1_usize << number));
     (0..count).map(text).collect()
 }
 
 /// The input of a job that needs one call of `map`, and one of `reduce`.
-pub(super) const ONE_WORD: [&str; 1] = ["a"];
+pub(crate) const ONE_WORD: [&str; 1] = ["a"];
 
 /// A function of the application.
 #[derive(Clone, Copy)]
-pub(super) enum Function {
+pub(crate) enum Function {
     Map,
     Reduce,
 }
@@ -82,7 +82,7 @@ impl fmt::Display for Function {
 
 /// The task timeout that a job's coordinator is asked to use.
 #[derive(Clone, Copy)]
-pub(super) enum Timeout {
+pub(crate) enum Timeout {
     Usual,
     /// One second, unless the coordinator ignores `MR_TIMEOUT`.
     Short,
@@ -90,7 +90,7 @@ pub(super) enum Timeout {
 
 /// Identifies a worker. It is displayed as its number, counted from 1.
 #[derive(Clone, Copy)]
-pub(super) struct Worker(usize);
+pub(crate) struct Worker(usize);
 
 impl fmt::Display for Worker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -106,21 +106,21 @@ enum WorkerState {
 }
 
 /// A running job, and the story of what the test has done to it.
-pub(super) struct SmallJob {
+pub(crate) struct SmallJob {
     coordinator: Process,
     coordinator_status: Option<ExitStatus>,
     workers: Vec<WorkerState>,
     app: &'static str,
     /// The sorted lines that the output must have.
-    pub(super) correct: Vec<String>,
+    pub(crate) correct: Vec<String>,
     /// The sentences with which a failure's message begins.
     story: String,
-    pub(super) rig: JobHarness,
+    pub(crate) rig: JobHarness,
 }
 
 impl SmallJob {
     /// Starts a job that counts the words of these texts, and whose workers can be paused.
-    pub(super) async fn start(
+    pub(crate) async fn start(
         sim: &Sim,
         name: &'static str,
         texts: &[impl AsRef<str>],
@@ -133,7 +133,7 @@ impl SmallJob {
     }
 
     /// Starts a job of another application, whose output must have the lines `correct`.
-    pub(super) async fn start_app(
+    pub(crate) async fn start_app(
         sim: &Sim,
         name: &'static str,
         texts: &[impl AsRef<str>],
@@ -146,7 +146,7 @@ impl SmallJob {
     }
 
     /// Starts a job in which each call of `function` takes up to five seconds, and is counted.
-    pub(super) async fn start_counting(
+    pub(crate) async fn start_counting(
         sim: &Sim,
         name: &'static str,
         texts: &[impl AsRef<str>],
@@ -164,12 +164,12 @@ impl SmallJob {
     }
 
     /// Returns how many counted calls have begun.
-    pub(super) fn count_calls(&self) -> usize {
+    pub(crate) fn count_calls(&self) -> usize {
         self.rig.file_names().iter().filter(|name| name.starts_with(CALL_MARKER_PREFIX)).count()
     }
 
     /// Runs a finished job again in another folder. `texts` is its input.
-    pub(super) async fn restart_in(self, folder: TestFolder, texts: &[&str]) -> Self {
+    pub(crate) async fn restart_in(self, folder: TestFolder, texts: &[&str]) -> Self {
         let Self { mut rig, app, correct, workers, .. } = self;
         // The numbers of the new workers follow those of the old ones, which are killed.
         let workers = workers.into_iter().map(|_| WorkerState::Killed).collect();
@@ -179,7 +179,7 @@ impl SmallJob {
     }
 
     /// Like [`SmallJob::start`], for one file, in a folder in which a worker has run and exited.
-    pub(super) async fn start_after_one_worker(rig: JobHarness) -> Self {
+    pub(crate) async fn start_after_one_worker(rig: JobHarness) -> Self {
         skip_without_app(&rig, PAUSING_APP).await;
         let files = write_texts(&rig, &texts(1));
         let job =
@@ -215,25 +215,25 @@ impl SmallJob {
     }
 
     /// Adds a sentence to the story.
-    pub(super) fn tell(&mut self, sentence: impl fmt::Display) {
+    pub(crate) fn tell(&mut self, sentence: impl fmt::Display) {
         self.story = format!("{} {sentence}", self.story);
     }
 
     /// Replaces the story so far with a summary.
-    pub(super) fn retell(&mut self, summary: impl fmt::Display) {
+    pub(crate) fn retell(&mut self, summary: impl fmt::Display) {
         self.story = summary.to_string();
     }
 
     /// Fails the test with the story and its `outcome`, or with a worker's panic if there was one.
     /// A process that has failed or is silent is mentioned first.
     #[track_caller]
-    pub(super) fn fail(&self, outcome: impl fmt::Display) -> ! {
+    pub(crate) fn fail(&self, outcome: impl fmt::Display) -> ! {
         self.fail_with_story(format!("{} {outcome}", self.story))
     }
 
     /// Works like `fail`, for a job that was given the time to end but is still running.
     #[track_caller]
-    pub(super) fn fail_as_unfinished(&self, outcome: impl fmt::Display) -> ! {
+    pub(crate) fn fail_as_unfinished(&self, outcome: impl fmt::Display) -> ! {
         self.fail_with_story(format!("The job did not end. {} {outcome}", self.story))
     }
 
@@ -248,21 +248,21 @@ impl SmallJob {
 
     /// Decides the test's rule, and fails with `outcome` unless it `holds`.
     #[track_caller]
-    pub(super) fn check_rule(&self, holds: bool, outcome: impl fmt::Display) {
+    pub(crate) fn check_rule(&self, holds: bool, outcome: impl fmt::Display) {
         let _judging = self.rig.sim.judge_rule();
         if !holds {
             self.fail(outcome);
         }
     }
 
-    pub(super) fn start_worker(&mut self) -> Worker {
+    pub(crate) fn start_worker(&mut self) -> Worker {
         self.workers.push(WorkerState::Running(self.rig.start_single_threaded_worker(self.app)));
         Worker(self.workers.len() - 1)
     }
 
     /// Starts `count` workers, and returns the first. The coordinator is paused until they all wait
     /// for it, so their first requests arrive together however long a process takes to start.
-    pub(super) async fn start_workers_together(&mut self, count: usize) -> Worker {
+    pub(crate) async fn start_workers_together(&mut self, count: usize) -> Worker {
         self.coordinator.signal(Signal::SIGSTOP);
         let first = self.start_worker();
         for _ in 1..count {
@@ -274,12 +274,12 @@ impl SmallJob {
     }
 
     /// Starts a worker for which there is a task, and returns it once it pauses in `function`.
-    pub(super) async fn start_paused_worker(&mut self, function: Function) -> Worker {
+    pub(crate) async fn start_paused_worker(&mut self, function: Function) -> Worker {
         self.start_paused_worker_within(STEP_TIME_MAX, function).await
     }
 
     /// Works like `start_paused_worker`, with another time limit.
-    pub(super) async fn start_paused_worker_within(
+    pub(crate) async fn start_paused_worker_within(
         &mut self,
         limit: Duration,
         function: Function,
@@ -290,14 +290,14 @@ impl SmallJob {
 
     /// Works like `start_paused_worker_within`, where the test's rule demands that the worker gets
     /// a task. If a process exits instead, the run does not show whether it would have got one.
-    pub(super) async fn judge_assignment(&mut self, limit: Duration, function: Function) -> Worker {
+    pub(crate) async fn judge_assignment(&mut self, limit: Duration, function: Function) -> Worker {
         let started = self.try_start_paused_worker(limit, function).await;
         let _judging = (started.is_ok() || !self.has_stopped()).then(|| self.rig.sim.judge_rule());
         started.unwrap_or_else(|outcome| self.fail(outcome))
     }
 
     /// Works like `start_paused_worker_within`, but returns what happened instead of failing.
-    pub(super) async fn try_start_paused_worker(
+    pub(crate) async fn try_start_paused_worker(
         &mut self,
         limit: Duration,
         function: Function,
@@ -316,7 +316,7 @@ impl SmallJob {
 
     /// Resumes a worker, and returns whether it has paused again in `function`. No other worker may
     /// be running.
-    pub(super) async fn resume_until_call(&mut self, worker: Worker, function: Function) -> bool {
+    pub(crate) async fn resume_until_call(&mut self, worker: Worker, function: Function) -> bool {
         self.request_pause(function);
         self.resume(worker);
         self.wait_for_pause(worker, function, STEP_TIME_MAX).await
@@ -324,7 +324,7 @@ impl SmallJob {
 
     /// Resumes `workers`, starts one more, and waits for the job's outcome. Returns whether any
     /// worker has begun another call of `function` meanwhile.
-    pub(super) async fn resume_and_watch_for_call(
+    pub(crate) async fn resume_and_watch_for_call(
         &mut self,
         workers: [Worker; 2],
         function: Function,
@@ -349,13 +349,13 @@ impl SmallJob {
     }
 
     /// Makes the next worker that calls `function` pause.
-    pub(super) fn request_pause(&self, function: Function) {
+    pub(crate) fn request_pause(&self, function: Function) {
         fs::write(self.rig.working_directory().join(function.pause_request()), "")
             .expect("the working directory can be written");
     }
 
     /// Returns whether a worker has taken the latest request to pause in `function`.
-    pub(super) fn has_paused_in(&self, function: Function) -> bool {
+    pub(crate) fn has_paused_in(&self, function: Function) -> bool {
         !self.rig.exists(&function.pause_request())
     }
 
@@ -382,7 +382,7 @@ impl SmallJob {
     }
 
     /// Pauses a worker wherever it is, unless it has exited.
-    pub(super) fn pause(&mut self, worker: Worker) {
+    pub(crate) fn pause(&mut self, worker: Worker) {
         if matches!(self.workers[worker.0], WorkerState::Running(_)) {
             let process = self.take_process(worker);
             process.signal(Signal::SIGSTOP);
@@ -391,7 +391,7 @@ impl SmallJob {
     }
 
     /// Resumes a worker if it is paused.
-    pub(super) fn resume(&mut self, worker: Worker) {
+    pub(crate) fn resume(&mut self, worker: Worker) {
         if matches!(self.workers[worker.0], WorkerState::Paused(_)) {
             let process = self.take_process(worker);
             process.signal(Signal::SIGCONT);
@@ -400,7 +400,7 @@ impl SmallJob {
     }
 
     /// Kills a worker unless it has exited.
-    pub(super) async fn kill(&mut self, worker: Worker) {
+    pub(crate) async fn kill(&mut self, worker: Worker) {
         if !self.has_exited(worker) {
             self.take_process(worker).kill().await;
         }
@@ -420,21 +420,21 @@ impl SmallJob {
             .skip("the test cannot pause your worker, which may run tasks in another process")
     }
 
-    pub(super) fn has_exited(&self, worker: Worker) -> bool {
+    pub(crate) fn has_exited(&self, worker: Worker) -> bool {
         matches!(self.workers[worker.0], WorkerState::Exited(_))
     }
 
     /// Returns whether a worker has exited with an error.
-    pub(super) fn has_failed(&self, worker: Worker) -> bool {
+    pub(crate) fn has_failed(&self, worker: Worker) -> bool {
         matches!(self.workers[worker.0], WorkerState::Exited(status) if !status.success())
     }
 
-    pub(super) fn has_coordinator_exited(&self) -> bool {
+    pub(crate) fn has_coordinator_exited(&self) -> bool {
         self.coordinator_status.is_some()
     }
 
     /// Returns whether the output can no longer change unless the test resumes or starts a worker.
-    pub(super) fn has_stopped(&self) -> bool {
+    pub(crate) fn has_stopped(&self) -> bool {
         self.has_coordinator_exited() || self.running_workers().next().is_none()
     }
 
@@ -447,7 +447,7 @@ impl SmallJob {
 
     /// Waits until the processes have done all that they can, so that a test does not watch a
     /// worker that has yet to ask for a task. A worker that polls without a pause is never idle.
-    pub(super) async fn wait_until_idle(&mut self) {
+    pub(crate) async fn wait_until_idle(&mut self) {
         let mut idle_polls = 0;
         self.wait_until(FREE_TASK_TIME_MAX, |job| {
             let mut processes = job.running_workers().chain([&job.coordinator]);
@@ -459,12 +459,12 @@ impl SmallJob {
     }
 
     /// Returns whether the output is correct, or no worker can complete it any more.
-    pub(super) fn has_outcome(&self) -> bool {
+    pub(crate) fn has_outcome(&self) -> bool {
         self.has_stopped() || self.is_output_correct()
     }
 
     /// Waits until `condition` holds, and returns false if it does not within `limit`.
-    pub(super) async fn wait_until(
+    pub(crate) async fn wait_until(
         &mut self,
         limit: Duration,
         mut condition: impl FnMut(&Self) -> bool,
@@ -496,7 +496,7 @@ impl SmallJob {
     }
 
     /// Says what happened instead of something that `worker` should have done within `limit`.
-    pub(super) async fn describe_missing_event(
+    pub(crate) async fn describe_missing_event(
         &mut self,
         worker: Worker,
         limit: Duration,
@@ -538,7 +538,7 @@ impl SmallJob {
         lines
     }
 
-    pub(super) fn is_output_correct(&self) -> bool {
+    pub(crate) fn is_output_correct(&self) -> bool {
         self.output() == self.correct
     }
 
@@ -548,12 +548,12 @@ impl SmallJob {
     }
 
     /// Returns the names of the files `mr-out-N`.
-    pub(super) fn result_files(&self) -> Vec<String> {
+    pub(crate) fn result_files(&self) -> Vec<String> {
         self.rig.file_names().into_iter().filter(|name| is_result_file_name(name)).collect()
     }
 
     /// Completes the job. The test's rule is broken if two reduce tasks have got the same key.
-    pub(super) async fn judge_partitions(&mut self) {
+    pub(crate) async fn judge_partitions(&mut self) {
         self.wait_until(JOB_TIME_MAX, Self::has_outcome).await;
         let mut files_by_key = BTreeMap::new();
         for name in self.result_files() {
@@ -570,7 +570,7 @@ impl SmallJob {
 
     /// Works like `check_outcome`. The test's rule is broken if the coordinator has taken an
     /// unfinished reduce task for done, and so has exited without its output.
-    pub(super) async fn judge_early_end(&mut self) {
+    pub(crate) async fn judge_early_end(&mut self) {
         // The workers may be told that the job is done before the coordinator exits.
         if self.has_stopped() {
             self.wait_until(STEP_TIME_MAX, Self::has_coordinator_exited).await;
@@ -593,7 +593,7 @@ impl SmallJob {
 
     /// Fails unless the output is correct now, after a wait of at most `limit`.
     #[track_caller]
-    pub(super) fn check_output(&self, limit: Duration) {
+    pub(crate) fn check_output(&self, limit: Duration) {
         let output = self.output();
         if output == self.correct {
             return;
@@ -603,7 +603,7 @@ impl SmallJob {
     }
 
     /// Waits until the output is correct. Fails as soon as no worker can complete it any more.
-    pub(super) async fn wait_for_output(&mut self, limit: Duration) {
+    pub(crate) async fn wait_for_output(&mut self, limit: Duration) {
         let is_in_time = self.wait_until(limit, Self::has_outcome).await;
         if !is_in_time || self.has_stopped() {
             self.check_output(limit);
@@ -611,14 +611,14 @@ impl SmallJob {
     }
 
     /// Checks that the coordinator exits, and leaves the correct output.
-    pub(super) async fn check_completion(&mut self) {
+    pub(crate) async fn check_completion(&mut self) {
         self.wait_for_output(JOB_TIME_MAX).await;
         self.wait_for_coordinator_exit().await;
         self.check_output(JOB_TIME_MAX);
     }
 
     /// Waits for the coordinator of a job whose output is complete.
-    pub(super) async fn wait_for_coordinator_exit(&mut self) {
+    pub(crate) async fn wait_for_coordinator_exit(&mut self) {
         if !self.wait_until(JOB_TIME_MAX, Self::has_coordinator_exited).await {
             self.fail_as_unfinished(format!(
                 "The output was complete, but the coordinator was still running {} s later.",
@@ -628,7 +628,7 @@ impl SmallJob {
     }
 
     /// Works like `check_completion`, for a test that has already waited for the job's outcome.
-    pub(super) async fn check_outcome(&mut self) {
+    pub(crate) async fn check_outcome(&mut self) {
         // A repeated task may be replacing a file just now.
         if !self.wait_until(WATCH_TIME, Self::has_outcome).await {
             self.check_output(JOB_TIME_MAX);
@@ -637,7 +637,7 @@ impl SmallJob {
     }
 
     /// Reports that the test has passed, and kills the job's processes.
-    pub(super) fn pass(self) {
+    pub(crate) fn pass(self) {
         self.rig.report_passed();
     }
 }

@@ -16,13 +16,13 @@ use simulator::{Lock, Sim};
 use super::{
     activity::{Activity, Sample, Samples},
     history::{History, ProcessEvent, micros_since_1970},
-    interface::{COORDINATOR, SEQUENTIAL, WORKER},
     journal,
     printed::{self, ERROR_MESSAGE_PREFIX},
     test_folder::read_text,
     timeline,
     work::{JobProgress, KnownWorker},
 };
+use crate::interface::{COORDINATOR, SEQUENTIAL, WORKER};
 
 /// The timeline has this many of the first processes, and as many of the last. A test may replace
 /// a worker that always fails thousands of times.
@@ -38,7 +38,7 @@ const LINES_MAX: usize = 12;
 
 /// The list of processes. Clones share the same list.
 #[derive(Clone, Default)]
-pub(super) struct ProcessList(Arc<Lock<Vec<ProcessRecord>>>);
+pub(crate) struct ProcessList(Arc<Lock<Vec<ProcessRecord>>>);
 
 struct ProcessRecord {
     program: String,
@@ -80,7 +80,7 @@ enum ExitState {
 
 /// A handle to one process in the list.
 #[derive(Clone)]
-pub(super) struct ProcessHandle {
+pub(crate) struct ProcessHandle {
     list: ProcessList,
     index: usize,
 }
@@ -90,71 +90,71 @@ impl ProcessHandle {
         action(&mut self.list.0.lock()[self.index])
     }
 
-    pub(super) fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         self.with_record(|one| one.name.clone())
     }
 
     /// Returns the file for the process's prints.
-    pub(super) fn log(&self) -> PathBuf {
+    pub(crate) fn log(&self) -> PathBuf {
         self.with_record(|one| one.log.clone())
     }
 
-    pub(super) fn read_log(&self) -> String {
+    pub(crate) fn read_log(&self) -> String {
         self.with_record(|one| one.read_log())
     }
 
     /// Runs `edit` while no report can read the log.
-    pub(super) fn without_log_readers<T>(&self, edit: impl FnOnce() -> T) -> T {
+    pub(crate) fn without_log_readers<T>(&self, edit: impl FnOnce() -> T) -> T {
         self.with_record(|_| edit())
     }
 
     /// Returns the file for the journal, if the process should write one.
-    pub(super) fn journal(&self) -> Option<PathBuf> {
+    pub(crate) fn journal(&self) -> Option<PathBuf> {
         self.with_record(|one| one.journal.clone())
     }
 
-    pub(super) fn edit_history(&self, edit: impl FnOnce(&mut History)) {
+    pub(crate) fn edit_history(&self, edit: impl FnOnce(&mut History)) {
         self.with_record(|one| edit(&mut one.history));
     }
 
-    pub(super) fn record_pid(&self, pid: i32) {
+    pub(crate) fn record_pid(&self, pid: i32) {
         self.with_record(|one| one.pid = pid);
     }
 
-    pub(super) fn record_crashing_app(&self) {
+    pub(crate) fn record_crashing_app(&self) {
         self.with_record(|one| one.runs_crashing_app = true);
     }
 
-    pub(super) fn has_exited(&self) -> bool {
+    pub(crate) fn has_exited(&self) -> bool {
         self.with_record(|one| one.has_exited())
     }
 
     /// Records what the process is doing now.
-    pub(super) fn take_sample(&self) {
+    pub(crate) fn take_sample(&self) {
         let (pid, prints) = self.with_record(|one| (one.pid, one.history.print_count()));
         let sample = Sample::take(pid, prints);
         self.with_record(|one| one.samples.add(sample));
     }
 
     /// Records the exit status, unless the test has killed the process.
-    pub(super) fn record_status(&self, status: ExitStatus) {
+    pub(crate) fn record_status(&self, status: ExitStatus) {
         self.with_record(|one| one.status = one.killed_at.is_none().then_some(status));
     }
 
     /// Records that the test has waited for the process, which has exited.
-    pub(super) fn record_exit(&self, status: ExitStatus) {
+    pub(crate) fn record_exit(&self, status: ExitStatus) {
         let end = if status.success() { ExitState::Settled } else { ExitState::Bad };
         self.with_record(|one| (one.end, one.status) = (end, Some(status)));
     }
 
     /// Records that the test kills the process, which is therefore of no interest to a report.
-    pub(super) fn record_killed(&self) {
+    pub(crate) fn record_killed(&self) {
         self.record_signal(Signal::SIGKILL);
         self.with_record(|one| one.end = ExitState::Settled);
     }
 
     /// Records a signal that the test sends. The application `stop` reports its own pauses.
-    pub(super) fn record_signal(&self, signal: Signal) {
+    pub(crate) fn record_signal(&self, signal: Signal) {
         self.with_record(|one| match (signal, one.is_stopped) {
             _ if one.has_exited() => {}
             (Signal::SIGKILL, _) => one.killed_at = Some(micros_since_1970()),
@@ -167,24 +167,24 @@ impl ProcessHandle {
     }
 
     /// Records that the process has closed its outputs.
-    pub(super) fn record_outputs_closed(&self) {
+    pub(crate) fn record_outputs_closed(&self) {
         self.with_record(|one| one.closed_at = Some(micros_since_1970()));
     }
 }
 
 impl ProcessList {
     /// Returns how many processes have been started.
-    pub(super) fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.0.lock().len()
     }
 
     /// Returns whether any process of this program is still running.
-    pub(super) fn is_running(&self, program: &str) -> bool {
+    pub(crate) fn is_running(&self, program: &str) -> bool {
         self.0.lock().iter().any(|one| one.program == program && one.closed_at.is_none())
     }
 
     /// Returns whether workers have been started, and all of them have exited with a failure.
-    pub(super) fn have_all_workers_failed(&self) -> bool {
+    pub(crate) fn have_all_workers_failed(&self) -> bool {
         let list = self.0.lock();
         let mut workers = list.iter().filter(|one| one.program == WORKER).peekable();
         workers.peek().is_some() && workers.all(|one| one.failure_status().is_some())
@@ -193,7 +193,7 @@ impl ProcessList {
     /// Returns whether the coordinator may be completing the output without workers. That is so if
     /// it is busy, or if `reduce` has been called and the last worker has exited right after an
     /// RPC, from which it may have learnt that no task is left.
-    pub(super) fn may_coordinator_be_finishing(&self) -> bool {
+    pub(crate) fn may_coordinator_be_finishing(&self) -> bool {
         let list = self.0.lock();
         let of = |program| list.iter().filter(move |one| one.program == program);
         let events = |one: &ProcessRecord| one.history.events().into_iter().map(|event| event.name);
@@ -205,7 +205,7 @@ impl ProcessList {
     }
 
     /// Adds a process that is about to start, and whose log goes into the folder `logs`.
-    pub(super) fn add(&self, program: &str, logs: &Path, has_journal: bool) -> ProcessHandle {
+    pub(crate) fn add(&self, program: &str, logs: &Path, has_journal: bool) -> ProcessHandle {
         let mut list = self.0.lock();
         let number = 1 + list.iter().filter(|one| one.program == program).count();
         let role = program.trim_start_matches("mr");
@@ -233,7 +233,7 @@ impl ProcessList {
     }
 
     /// Returns the events of the job's processes for the trace of this run.
-    pub(super) fn timeline(&self, sim: &Sim) -> Vec<Value> {
+    pub(crate) fn timeline(&self, sim: &Sim) -> Vec<Value> {
         let start = start_of_run(sim);
         let list = self.0.lock();
         let mut shown: Vec<_> = list.iter().filter(|one| one.program != SEQUENTIAL).collect();
@@ -254,7 +254,7 @@ impl ProcessList {
 
     /// Leaves the processes that have exited out of later reports, because a test's earlier jobs
     /// are irrelevant when a later job fails.
-    pub(super) fn hide_exited_processes(&self) {
+    pub(crate) fn hide_exited_processes(&self) {
         for one in self.0.lock().iter_mut().filter(|one| one.end != ExitState::Unknown) {
             one.end = ExitState::Settled;
             one.is_of_earlier_round = true;
@@ -264,13 +264,13 @@ impl ProcessList {
 
     /// Describes the MapReduce rule that the current job's coordinator has broken according to its
     /// journal, if any.
-    pub(super) fn describe_broken_rule(&self) -> Option<String> {
+    pub(crate) fn describe_broken_rule(&self) -> Option<String> {
         let journals = self.read_journals();
         journals.iter().find_map(|entries| JobProgress::new(entries)?.describe_broken_rule())
     }
 
     /// Returns the error messages of failed programs, without duplicates.
-    pub(super) fn error_messages(&self) -> Vec<String> {
+    pub(crate) fn error_messages(&self) -> Vec<String> {
         let mut reasons: Vec<String> = Vec::new();
         for one in self.0.lock().iter().filter(|one| one.end != ExitState::Settled) {
             let text = one.read_log();
@@ -287,7 +287,7 @@ impl ProcessList {
 
     /// Describes which processes still run and what they wait for, the errors of processes, and the
     /// job's progress. Without a timeline, each process's last prints are among the errors.
-    pub(super) fn report(&self, sim: &Sim) -> Vec<String> {
+    pub(crate) fn report(&self, sim: &Sim) -> Vec<String> {
         let (began, now) = (start_of_run(sim) as f64 / 1e6, sim.now().as_secs_f64());
         let has_timeline = sim.trace_file().is_some();
         let mut lines = self.describe_running_processes();
@@ -316,7 +316,7 @@ impl ProcessList {
 
     /// Returns the last prints of the processes that have printed most recently, under a heading
     /// that names the folder `logs`. Returns no lines if nothing but errors has been printed.
-    pub(super) fn describe_last_prints(&self, logs: &Path) -> Vec<String> {
+    pub(crate) fn describe_last_prints(&self, logs: &Path) -> Vec<String> {
         let list = self.0.lock();
         let is_shown = |one: &&ProcessRecord| one.program != SEQUENTIAL && !one.is_of_earlier_round;
         let mut latest: Vec<_> = list.iter().filter(is_shown).collect();
@@ -357,7 +357,7 @@ impl ProcessList {
 
     /// Describes the job's progress or, if all tasks are done, the process that keeps the test from
     /// ending.
-    pub(super) fn describe_job_progress(&self) -> String {
+    pub(crate) fn describe_job_progress(&self) -> String {
         let journals = self.read_journals();
         let works: Vec<JobProgress<'_>> =
             journals.iter().filter_map(|entries| JobProgress::new(entries)).collect();

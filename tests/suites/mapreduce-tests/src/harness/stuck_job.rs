@@ -9,7 +9,8 @@ use std::{
     time::Duration,
 };
 
-use super::{interface::WORKER, started::ProcessList, test_folder::find_files};
+use super::{started::ProcessList, test_folder::find_files};
+use crate::interface::WORKER;
 
 /// How long a job must be without workers and output after a panic. Tests that replace dead workers
 /// do so within a second.
@@ -19,12 +20,12 @@ const SECONDS_AFTER_PANIC: u32 = 5;
 const SECONDS_AFTER_ERROR: u32 = 12;
 
 /// Waits until no worker is left, and `folder` has no output.
-pub(super) async fn wait_after_panic(processes: &ProcessList, folder: &Path) {
+pub(crate) async fn wait_after_panic(processes: &ProcessList, folder: &Path) {
     wait_without_workers(processes, SECONDS_AFTER_PANIC, || output_bytes(folder) == 0).await;
 }
 
 /// Waits until all workers have failed, and the output in `folder` is smaller than `bytes_min`.
-pub(super) async fn wait_after_errors(
+pub(crate) async fn wait_after_errors(
     processes: &ProcessList,
     folder: &Path,
     bytes_min: &AtomicU64,

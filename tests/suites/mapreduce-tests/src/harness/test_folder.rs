@@ -21,14 +21,14 @@ const KEPT_FOLDERS_MAX: usize = 20;
 const LOCK_FILE: &str = "lock";
 
 /// A temporary folder. Dropping it removes it, unless [`keep`] was called with its path.
-pub(super) struct TestFolder {
+pub(crate) struct TestFolder {
     folder: TempDir,
     /// This is `None` on a file system without locks, where a killed run's folder stays.
     _lock: Option<File>,
 }
 
 impl TestFolder {
-    pub(super) fn create_in(parent: &Path) -> io::Result<Self> {
+    pub(crate) fn create_in(parent: &Path) -> io::Result<Self> {
         let folder = tempfile::Builder::new().prefix(FOLDER_PREFIX).tempdir_in(parent)?;
         // `make next` kills the runs that it turns out not to need, and they cannot clean up.
         for other in test_folders_beside(folder.path())?.filter(|other| is_abandoned(other)) {
@@ -38,7 +38,7 @@ impl TestFolder {
         Ok(Self { _lock: create_lock(folder.path()).ok(), folder })
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         self.folder.path()
     }
 }
@@ -81,7 +81,7 @@ fn modification_time(path: &Path) -> Option<SystemTime> {
 }
 
 /// Keeps the folder of a failed test, and removes this user's oldest kept folders next to it.
-pub(super) fn keep(folder: &Path) -> io::Result<()> {
+pub(crate) fn keep(folder: &Path) -> io::Result<()> {
     let with_failure_time =
         |path: PathBuf| Some((Reverse(modification_time(&path.join(FAILED_MARKER_FILE))?), path));
     let mut earlier: Vec<_> = test_folders_beside(folder)?.filter_map(with_failure_time).collect();
@@ -94,12 +94,12 @@ pub(super) fn keep(folder: &Path) -> io::Result<()> {
 }
 
 /// Reads a file that the lab's programs have written, which need not be valid UTF-8.
-pub(super) fn read_text(file: &Path) -> io::Result<String> {
+pub(crate) fn read_text(file: &Path) -> io::Result<String> {
     fs::read(file).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Returns the regular files at any depth below `folder` whose names match, as `find` does.
-pub(super) fn find_files(folder: &Path, matches: fn(&str) -> bool) -> Vec<PathBuf> {
+pub(crate) fn find_files(folder: &Path, matches: fn(&str) -> bool) -> Vec<PathBuf> {
     let mut found = Vec::new();
     // A running job may remove its folders at any time.
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {

@@ -10,10 +10,10 @@ use super::history::ProcessEvent;
 const LONG_CALL_MICROS: u64 = 500_000;
 
 /// A process's name and its events.
-pub(super) type ProcessEvents = (String, Vec<ProcessEvent>);
+pub(crate) type ProcessEvents = (String, Vec<ProcessEvent>);
 
 /// Returns the events of the trace in order. The run began at `start`, in microseconds since 1970.
-pub(super) fn merge(processes: &[ProcessEvents], start: u64) -> Vec<Value> {
+pub(crate) fn merge(processes: &[ProcessEvents], start: u64) -> Vec<Value> {
     let mut timeline = Timeline { start, ..Timeline::default() };
     for (process, events) in processes {
         for event in events {
@@ -42,7 +42,7 @@ pub(super) fn merge(processes: &[ProcessEvents], start: u64) -> Vec<Value> {
 }
 
 /// Returns the requests of a process whose calls have not ended.
-pub(super) fn unanswered_requests(events: &[ProcessEvent]) -> Vec<&ProcessEvent> {
+pub(crate) fn unanswered_requests(events: &[ProcessEvent]) -> Vec<&ProcessEvent> {
     let mut open = BTreeMap::new();
     for event in events {
         match event.name.as_str() {
@@ -154,7 +154,7 @@ impl Timeline<'_> {
 }
 
 /// Returns the message that an event reports. One that was cut short remains JSON text.
-pub(super) fn contents(event: &ProcessEvent) -> String {
+pub(crate) fn contents(event: &ProcessEvent) -> String {
     let text = event.fields["says"].as_str().unwrap_or_default();
     serde_json::from_str(text).map_or_else(|_| text.to_owned(), |value| format_like_rust(&value))
 }

@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 use super::journal::{Entry, Event, Task};
 
 /// A process that the test has started. The journal identifies it by its PID.
-pub(super) struct KnownWorker {
-    pub(super) pid: u32,
-    pub(super) name: String,
-    pub(super) has_exited: bool,
+pub(crate) struct KnownWorker {
+    pub(crate) pid: u32,
+    pub(crate) name: String,
+    pub(crate) has_exited: bool,
 }
 
 /// A job, read from its coordinator's journal.
-pub(super) struct JobProgress<'a> {
+pub(crate) struct JobProgress<'a> {
     entries: &'a [Entry],
     maps: u32,
     reduces: u32,
@@ -23,7 +23,7 @@ pub(super) struct JobProgress<'a> {
 impl<'a> JobProgress<'a> {
     /// Reads a job's progress from the entries of its coordinator's journal. Returns `None` if the
     /// coordinator has not started.
-    pub(super) fn new(entries: &'a [Entry]) -> Option<Self> {
+    pub(crate) fn new(entries: &'a [Entry]) -> Option<Self> {
         let (start, maps, reduces, done_before) =
             entries.iter().enumerate().rev().find_map(|(at, entry)| match &entry.event {
                 Event::Began { maps, reduces, done } => Some((at, *maps, *reduces, done)),
@@ -33,7 +33,7 @@ impl<'a> JobProgress<'a> {
     }
 
     /// Describes the first reduce task that was assigned before all map tasks were done, if any.
-    pub(super) fn describe_broken_rule(&self) -> Option<String> {
+    pub(crate) fn describe_broken_rule(&self) -> Option<String> {
         let mut done: BTreeSet<Task> = self.done_before.iter().copied().collect();
         for entry in self.entries {
             match entry.event {
@@ -54,13 +54,13 @@ impl<'a> JobProgress<'a> {
     }
 
     /// Returns whether all tasks are done.
-    pub(super) fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         self.finished_tasks().collect::<BTreeSet<Task>>().len()
             == (self.maps + self.reduces) as usize
     }
 
     /// Describes how many tasks are done.
-    pub(super) fn describe_task_counts(&self) -> String {
+    pub(crate) fn describe_task_counts(&self) -> String {
         let done: BTreeSet<Task> = self.finished_tasks().collect();
         let maps = done.iter().filter(|task| matches!(task, Task::Map(_))).count();
         let reduces = done.len() - maps;
@@ -69,7 +69,7 @@ impl<'a> JobProgress<'a> {
 
     /// Describes the job's progress and the worker of each assigned but unfinished task. `seconds`
     /// converts seconds since 1970 to the test's time, and `now` is the test's current time.
-    pub(super) fn describe_progress(
+    pub(crate) fn describe_progress(
         &self,
         seconds: impl Fn(f64) -> f64,
         now: f64,

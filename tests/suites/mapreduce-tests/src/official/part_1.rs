@@ -1,11 +1,17 @@
-//! The first six of the course's seven tests.
+//! Lab 1: MapReduce.
+//!
+//! Ports the script `src/main/test-mr.sh` of Spring 2022.
 
-use std::time::Duration;
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 
+use futures::future::join4;
 use regex_lite::Regex;
 use simulator::{Case, Sim, cases};
 
-use super::harness::JobHarness;
+use crate::{harness::job::JobHarness, interface::SOCKET};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Official "wc" wc "*** Starting wc test.";
@@ -14,6 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Official "reduce parallelism" reduce_parallelism "*** Starting reduce parallelism test.";
     "1" Official "job count" job_count "*** Starting job count test.";
     "1" Official "early exit" early_exit "*** Starting early exit test.";
+    "1" Official "crash" crash "*** Starting crash test.";
 };
 
 /// Goal: words are counted correctly, and the coordinator does not exit before the results exist.
@@ -131,4 +138,41 @@ async fn early_exit(sim: Sim) {
         "--- the job ended too soon for its slow reduce tasks to have run",
     );
     rig.report_passed();
+}
+
+/// In the course's script, a dead worker is replaced after this time.
+const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
+
+/// Goal: the result is correct although workers die in a third of all calls. Method: four workers
+/// run at first, and three of them are replaced whenever they die, as long as the coordinator's
+/// socket exists and it has not exited.
+async fn crash(sim: Sim) {
+    let rig = JobHarness::new(&sim, "crash");
+    let correct = rig.run_sequential("nocrash").await;
+    let mut coordinator = rig.start_coordinator_expecting(0).await;
+    let mut first = rig.start_single_threaded_worker("crash");
+    // Whether the coordinator has exited. The course's script uses the file `mr-done` for this.
+    let done = AtomicBool::new(false);
+    let ended = async {
+        let status = coordinator.wait_for_exit().await;
+        done.store(true, Ordering::Relaxed);
+        rig.check(status.success(), &format!("--- the coordinator failed with {status}"));
+    };
+    join4(
+        ended,
+        keep_restarting_worker(&rig, &done),
+        keep_restarting_worker(&rig, &done),
+        keep_restarting_worker(&rig, &done),
+    )
+    .await;
+    first.wait_for_exit().await;
+    rig.check_merged_output("crash", &correct);
+    rig.report_passed();
+}
+
+async fn keep_restarting_worker(rig: &JobHarness, done: &AtomicBool) {
+    while rig.exists(SOCKET) && !done.load(Ordering::Relaxed) {
+        rig.start_single_threaded_worker("crash").wait_for_exit().await;
+        tokio::time::sleep(REPLACEMENT_DELAY).await;
+    }
 }

@@ -1,5 +1,7 @@
-//! Lab 1 of Spring 2026. The task is the same as in 2022, but the tests start all workers at once,
-//! wait only for the coordinator, and print nothing of their own.
+//! Lab 1 of Spring 2026.
+//!
+//! Ports `src/mr/mr_test.go`. The task is the same as in 2022, but the tests start all workers at
+//! once, wait only for the coordinator, and print nothing of their own.
 
 use std::time::Duration;
 
@@ -7,14 +9,14 @@ use futures::future::{join3, select_all};
 use regex_lite::Regex;
 use simulator::{Case, Sim, cases};
 
-use super::{
-    harness::{JobHarness, describe_first_difference},
+use crate::harness::{
+    job::{JobHarness, describe_first_difference},
     process::Process,
     test_folder::find_files,
 };
 
 /// The name of the lab part under which these tests are registered.
-pub(super) const LAB_PART: &str = "mr";
+pub(crate) const LAB_PART: &str = "mr";
 
 pub(super) const CASES: &[Case] = cases! {
     "mr" Official "TestWc" mr_wc "";

@@ -1,7 +1,7 @@
 //! Extra tests for bugs that the official tests seem to cover but miss. They are not part of the
 //! course.
 
-pub(crate) mod later_years;
+mod later_years;
 mod preempted;
 mod quiet_leader;
 mod random_faults;
@@ -9,15 +9,18 @@ mod refused_snapshot;
 mod rules;
 mod saved_terms;
 mod single_messages;
+mod spring_2026;
 mod storage;
+mod threaded;
 mod timers;
 
 use simulator::Case;
 
-pub(super) use self::random_faults::check_all_servers_agree;
+pub(super) use self::{random_faults::check_all_servers_agree, spring_2026::renamed_extra_tests};
 
 pub(super) fn cases() -> Vec<Case> {
     [
+        threaded::CASES,
         later_years::CASES,
         quiet_leader::CASES,
         single_messages::CASES,

@@ -2,7 +2,7 @@
 
 use simulator::{Case, Sim, cases};
 
-use crate::config::Config;
+use crate::harness::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestQuietLeader2A" idle_leader_keeps_its_role_2a "Test (2A): the leader keeps its role while nothing fails";

@@ -11,7 +11,7 @@ use labrpc::Faults;
 use simulator::{Case, Sim, cases};
 use tokio::{task::JoinSet, time::Instant};
 
-use crate::{
+use crate::harness::{
     applier::{ServiceTiming, ServiceTimingByServer},
     checks::try_one,
     config::Config,

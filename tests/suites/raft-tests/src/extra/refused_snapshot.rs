@@ -3,7 +3,7 @@
 
 use simulator::{Case, Sim, cases};
 
-use crate::{applier::ServiceTiming, config::Config, script::CATCH_UP_MS};
+use crate::harness::{applier::ServiceTiming, config::Config, script::CATCH_UP_MS};
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): the refusal of a snapshot arrives in a later term";

@@ -7,7 +7,7 @@ use raft_storage::{Index, Term};
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 
-use crate::{
+use crate::harness::{
     config::{Config, ELECTION_TIMEOUT},
     logs::Value,
 };

@@ -3,7 +3,7 @@
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 
-use crate::config::{Config, ELECTION_TIMEOUT};
+use crate::harness::config::{Config, ELECTION_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestReplacedEntrySaved2C" replaced_entry_saved_2c "Test (2C): an entry that has replaced another one survives a crash";

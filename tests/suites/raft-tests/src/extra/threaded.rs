@@ -19,7 +19,7 @@ use raft_storage::{Index, Term};
 use simulator::{Case, Sim, cases};
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use super::{checks::CommitWaitOutcome, config::Config, logs::Value};
+use crate::harness::{checks::CommitWaitOutcome, config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Threaded on_real_clock "TestThreadedStarts2B" threaded_starts_2b "Test (2B): concurrent Start()s, on threads";

@@ -1,7 +1,7 @@
 //! The tester's side of the apply channel: checks and records every message.
 //!
-//! A message is taken and handled while the harness's lock is held. The messages of an instance that
-//! has crashed are taken and ignored, so it does not matter whether its `kill` stops them.
+//! A message is taken and handled while the harness's lock is held. The messages of an instance
+//! that has crashed are taken and ignored, so it does not matter whether its `kill` stops them.
 
 use std::panic::Location;
 
@@ -14,10 +14,10 @@ use raft_storage::{
 use simulator::finding;
 
 use super::{
-    Harness, RaftHandle, Solution,
     config::Config,
     logs::{DeliveredCommands, Value},
 };
+use crate::{Harness, RaftHandle, Solution};
 
 /// The snapshot interval and the delays of the service on top of one Raft server. Times are in
 /// milliseconds.
@@ -57,10 +57,10 @@ fn fail_with_apply_error(config: &Config, error: impl std::fmt::Display) -> ! {
 }
 
 /// The apply channel of one instance of a server.
-pub(super) struct InstanceChannel {
-    pub(super) server: usize,
-    pub(super) incarnation: u64,
-    pub(super) receiver: ApplyReceiver,
+pub(crate) struct InstanceChannel {
+    pub(crate) server: usize,
+    pub(crate) incarnation: u64,
+    pub(crate) receiver: ApplyReceiver,
 }
 
 impl InstanceChannel {
@@ -73,7 +73,7 @@ impl InstanceChannel {
 
 /// Reads one server's apply channel in the tests without snapshots, and records the commands.
 /// Ignores snapshots.
-pub(super) async fn record_applied_commands(config: Config, channel: InstanceChannel) {
+pub(crate) async fn record_applied_commands(config: Config, channel: InstanceChannel) {
     let server = channel.server;
     while channel.receiver.ready().await {
         let mut logs = config.lock_delivered_logs();
@@ -118,7 +118,7 @@ fn record_command(
 /// Reads one server's apply channel in the tests with snapshots. It requires entries in exact
 /// order, and calls `snapshot` from this same task, by default every ten entries. Unlike the
 /// official applier, it can be slowed down by `pace`.
-pub(super) async fn apply_and_snapshot(
+pub(crate) async fn apply_and_snapshot(
     config: Config,
     raft: RaftHandle,
     channel: InstanceChannel,
@@ -300,7 +300,7 @@ fn decode_snapshot(server: usize, snapshot: &[u8]) -> Result<SnapshotContent, St
 }
 
 /// Loads the stored snapshot into the service, which reads it by itself after a restart.
-pub(super) fn restore_from_snapshot(config: &Config, server: usize, snapshot: &Bytes) {
+pub(crate) fn restore_from_snapshot(config: &Config, server: usize, snapshot: &Bytes) {
     let outcome = {
         let mut logs = config.lock_delivered_logs();
         decode_snapshot(server, snapshot).map(|(index, content)| {

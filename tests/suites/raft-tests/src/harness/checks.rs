@@ -12,7 +12,8 @@ use protocol::FailureKind;
 use raft_storage::{Index, Term};
 use tokio::time::Instant;
 
-use super::{Harness, Solution, config::Config, logs::Value};
+use super::{config::Config, logs::Value};
+use crate::{Harness, Solution};
 
 type SourceLocation = &'static Location<'static>;
 
@@ -249,7 +250,7 @@ fn describe_attempts(
 }
 
 /// Implements [`Harness::one`], but returns the failure message if there is no agreement in time.
-pub(super) async fn try_one(
+pub(crate) async fn try_one(
     config: &Config,
     command: Value,
     expected: usize,

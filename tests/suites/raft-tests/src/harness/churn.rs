@@ -12,7 +12,8 @@ use std::{
 use raft_storage::Index;
 use tokio::task::JoinHandle;
 
-use super::{Harness, Solution, checks::CommitWaitOutcome, config::Config, logs::Value};
+use super::{checks::CommitWaitOutcome, config::Config, logs::Value};
+use crate::{Harness, Solution};
 
 /// Clients that submit commands until they are stopped, and remember which they saw committed.
 pub struct Submitters {
@@ -103,7 +104,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Connects a server. If it has crashed, restarts it first, at the pace of the test's edition.
-    pub(super) async fn restart_or_connect(&self, i: usize) {
+    pub(crate) async fn restart_or_connect(&self, i: usize) {
         if self.handle(i).is_none() {
             self.restart_servers(&[i]).await;
         } else {

@@ -33,23 +33,23 @@ pub(crate) type Config = Harness<RegisteredSolution>;
 /// The harness of one test of the solution `S`. Clones share the same harness.
 #[derive(Clone)]
 pub struct Harness<S> {
-    pub(super) shared: Arc<HarnessState>,
+    pub(crate) shared: Arc<HarnessState>,
     solution: PhantomData<S>,
 }
 
-pub(super) struct HarnessState {
+pub(crate) struct HarnessState {
     sim: Sim,
-    pub(super) cluster: Cluster<RaftHandle>,
-    pub(super) make_raft: MakeRaft,
+    pub(crate) cluster: Cluster<RaftHandle>,
+    pub(crate) make_raft: MakeRaft,
     logs: Lock<DeliveredCommands>,
-    pub(super) script: Lock<crate::script::Script>,
+    pub(crate) script: Lock<super::script::Script>,
     rng: Lock<SmallRng>,
     /// When the service on top of each server takes snapshots, or `None` if the services take none.
-    pub(super) pace: Option<ServiceTimingByServer>,
+    pub(crate) pace: Option<ServiceTimingByServer>,
     /// Whether the network was reliable when the test started.
     is_reliable: bool,
     /// The number of successful calls of [`Harness::one`].
-    pub(super) agreements: AtomicU64,
+    pub(crate) agreements: AtomicU64,
     finished: AtomicBool,
     baseline: Lock<CountersAtBegin>,
 }
@@ -194,12 +194,12 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Like `raft`, but returns the same type for every solution.
-    pub(super) fn handle(&self, i: usize) -> Option<RaftHandle> {
+    pub(crate) fn handle(&self, i: usize) -> Option<RaftHandle> {
         self.shared.cluster.replica(i % self.server_count())
     }
 
     /// Returns this harness in the type that the helpers of this crate take.
-    pub(super) fn to_config(&self) -> Config {
+    pub(crate) fn to_config(&self) -> Config {
         Config { shared: self.shared.clone(), solution: PhantomData }
     }
 
@@ -283,7 +283,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Crashes all servers, and then restarts them.
-    pub(super) async fn crash_and_restart_all(&self) {
+    pub(crate) async fn crash_and_restart_all(&self) {
         (0..self.server_count()).for_each(|i| self.crash(i));
         self.restart_servers(&Vec::from_iter(0..self.server_count())).await;
     }
@@ -291,15 +291,15 @@ impl<S: Solution> Harness<S> {
     /// Waits between two calls of `start` in a burst. In 2022 they are function calls, which take
     /// no time. In 2026 each is a round trip to another process, so Raft replicates in between.
     /// That takes half as long as an RPC between two servers, which passes through the tester.
-    pub(super) async fn pause_between_starts(&self) {
+    pub(crate) async fn pause_between_starts(&self) {
         if self.is_spring_2026() {
             self.sleep_ms(self.random(1)).await;
         }
     }
 
     /// Returns whether the test belongs to Spring 2026, whose output and timing differ.
-    pub(super) fn is_spring_2026(&self) -> bool {
-        self.sim().part() == super::spring_2026::PART
+    pub(crate) fn is_spring_2026(&self) -> bool {
+        self.sim().part() == crate::official::spring_2026::PART
     }
 
     /// Locks and returns the record of what every server has delivered.
@@ -340,7 +340,7 @@ impl<S: Solution> Harness<S> {
         Value::Int(self.random(i64::MAX as u64))
     }
 
-    pub(super) fn rng(&self) -> MutexGuard<'_, SmallRng> {
+    pub(crate) fn rng(&self) -> MutexGuard<'_, SmallRng> {
         self.shared.rng.lock()
     }
 
@@ -355,7 +355,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Turns off long delays, so that a call to an unreachable server fails quickly.
-    pub(super) fn without_long_delays(self) -> Self {
+    pub(crate) fn without_long_delays(self) -> Self {
         self.net().long_delays(false);
         self
     }

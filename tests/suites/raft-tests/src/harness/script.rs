@@ -8,7 +8,7 @@ use raft_storage::{Index, Term};
 use simulator::{RuleGuard, Sim};
 use tokio::time::Instant;
 
-use crate::{applier::ServiceTiming, checks::try_one, config::Config, logs::Value};
+use super::{applier::ServiceTiming, checks::try_one, config::Config, logs::Value};
 
 /// The time that the official tests allow for a command that they do not submit again.
 pub(crate) const COMMIT_MS: u64 = 2000;

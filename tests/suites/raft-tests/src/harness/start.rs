@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use raft_storage::apply::{ApplyReceiver, apply_channel};
 
-use super::{Harness, RaftHandle, Solution, applier};
+use super::applier;
+use crate::{Harness, RaftHandle, Solution};
 
 /// How long the tester of 2026 takes to start the process of a server.
 const PROCESS_START_DURATION: Duration = Duration::from_millis(100);
@@ -12,7 +13,7 @@ const PROCESS_START_DURATION: Duration = Duration::from_millis(100);
 impl<S: Solution> Harness<S> {
     /// Restarts and connects these servers at the pace of the test's edition. In 2022 that takes no
     /// time. In 2026 they start one after the other, and are connected when all are running.
-    pub(super) async fn restart_servers(&self, servers: &[usize]) {
+    pub(crate) async fn restart_servers(&self, servers: &[usize]) {
         if !self.is_spring_2026() {
             return servers.iter().for_each(|&i| self.restart(i));
         }

@@ -11,7 +11,7 @@ use protocol::FailureKind;
 use raft_storage::Term;
 use tokio::{task::JoinHandle, time::Instant};
 
-use super::{Harness, Solution};
+use crate::{Harness, Solution};
 
 /// The time within which a lost leader must be replaced, if a majority can communicate.
 pub const ELECTION_TIME_LIMIT: Duration = Duration::from_secs(5);
@@ -73,7 +73,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Returns the server that leads the latest term that any of `candidates` knows, and that term.
-    pub(super) fn leader_of_latest_term(&self, candidates: &[usize]) -> Option<(usize, Term)> {
+    pub(crate) fn leader_of_latest_term(&self, candidates: &[usize]) -> Option<(usize, Term)> {
         let state = |&i: &usize| Some((i % self.server_count(), self.handle(i)?.get_state()));
         let states: Vec<_> = candidates.iter().filter_map(state).collect();
         let latest = states.iter().map(|(_, (term, _))| *term).max();

@@ -1,8 +1,10 @@
-//! The official tests of leader election.
+//! Part 2A: leader election.
+//!
+//! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
 use simulator::{Case, Sim, cases};
 
-use super::config::{Config, ELECTION_TIMEOUT};
+use crate::harness::config::{Config, ELECTION_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Official "TestInitialElection2A" initial_election_2a "Test (2A): initial election";

@@ -1,10 +1,12 @@
-//! The official tests of log replication.
+//! Part 2B: log replication.
+//!
+//! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
 use raft_storage::{Index, Term};
 use rand::{RngExt, seq::IndexedRandom};
 use simulator::{Case, Sim, cases};
 
-use super::{
+use crate::harness::{
     checks::CommitWaitOutcome,
     config::{Config, ELECTION_TIMEOUT},
     logs::Value,

@@ -1,8 +1,10 @@
-//! The official tests of persistence, which are the hardest of the lab.
+//! Part 2C: persistence. Its tests are the hardest of the lab.
+//!
+//! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
 use simulator::{Case, Sim, cases};
 
-use super::{
+use crate::harness::{
     churn::Submitters,
     config::{Config, ELECTION_TIMEOUT},
 };

@@ -1,13 +1,15 @@
-//! The official tests of snapshots.
+//! Part 2D: snapshots.
+//!
+//! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
 use simulator::{Case, Sim, cases};
 
-use super::{config::Config, logs::Value};
+use crate::harness::{config::Config, logs::Value};
 
 /// With snapshots every ten entries, the Raft state must stay below this many bytes. Legitimate
 /// states hold about a dozen entries of some twenty bytes; a log that is never trimmed reaches
 /// several thousand.
-pub(super) const MAX_LOG_SIZE: usize = 2000;
+pub(crate) const MAX_LOG_SIZE: usize = 2000;
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Official "TestSnapshotBasic2D" snapshot_basic_2d "Test (2D): snapshots basic";

@@ -1,42 +1,40 @@
-//! Lab 3 of Spring 2026, which is the same Raft. Tests with the same steps as in 2022 are imported
-//! under their new names. The four that differ are defined here.
+//! Parts 3A to 3D of Spring 2026, whose Lab 3 is the same Raft.
+//!
+//! Ports `src/raft1/raft_test.go`. Tests with the same steps as in 2022 are imported under their
+//! new names. The six that are new or differ are defined here.
 
-use protocol::course::{Step, edition_of, lab_of_part};
-use simulator::{Case, Sim, TestCase, TestKind, cases};
+use simulator::{Case, Sim, cases};
 
-use crate::{
-    agreement_2b::{
+use super::{
+    part_2a::{
+        initial_election_2a as initial_election_3a, many_elections_2a as many_elections_3a,
+        re_election_2a as re_election_3a,
+    },
+    part_2b::{
         backup_2b as backup_3b, basic_agree_2b as basic_agree_3b,
         concurrent_starts_2b as concurrent_starts_3b, count_2b as count_3b,
         fail_agree_2b as fail_agree_3b, fail_no_agree_2b as fail_no_agree_3b,
         rejoin_2b as rejoin_3b, rpc_bytes_2b as rpc_bytes_3b,
     },
-    config::{Config, ELECTION_TIMEOUT},
-    election_2a::{
-        initial_election_2a as initial_election_3a, many_elections_2a as many_elections_3a,
-        re_election_2a as re_election_3a,
-    },
-    extra::later_years::{
-        follower_failure_2b as follower_failure_3b, leader_failure_2b as leader_failure_3b,
-    },
-    persistence_2c::{
+    part_2c::{
         figure8_2c as figure8_3c, figure8_unreliable_2c as figure8_unreliable_3c,
         persist3_2c as persist3_3c, reliable_churn_2c as reliable_churn_3c,
         unreliable_agree_2c as unreliable_agree_3c, unreliable_churn_2c as unreliable_churn_3c,
     },
-    snapshot_2d::run_crash_all_servers_test,
-    snapshot_2d::{
-        snapshot_basic_2d as snapshot_basic_3d, snapshot_install_2d as snapshot_install_3d,
+    part_2d::{
+        run_crash_all_servers_test, snapshot_basic_2d as snapshot_basic_3d,
+        snapshot_install_2d as snapshot_install_3d,
         snapshot_install_crash_2d as snapshot_install_crash_3d,
         snapshot_install_un_crash_2d as snapshot_install_un_crash_3d,
         snapshot_install_unreliable_2d as snapshot_install_unreliable_3d,
     },
 };
+use crate::harness::config::{Config, ELECTION_TIMEOUT};
 
 /// The part under which these tests are registered.
-pub(super) const PART: &str = "raft1";
+pub(crate) const PART: &str = "raft1";
 
-pub(super) const CASES: &[Case] = cases! {
+pub(crate) const CASES: &[Case] = cases! {
     "raft1" Official "TestInitialElection3A" initial_election_3a "Test (3A): initial election";
     "raft1" Official "TestReElection3A" re_election_3a "Test (3A): election after network failure";
     "raft1" Official "TestManyElections3A" many_elections_3a "Test (3A): multiple elections";
@@ -67,35 +65,57 @@ pub(super) const CASES: &[Case] = cases! {
     "raft1" Official "TestSnapshotInit3D" snapshot_init_3d "Test (3D): snapshot initialization after crash";
 };
 
-/// Returns the extra tests and bounded scenarios of 2022 as tests of this lab, in which parts 2A to
-/// 2D are called 3A to 3D. It omits the tests that have become official.
-pub(super) fn renamed_extra_tests(all: &[Case]) -> Vec<Case> {
-    // Every run lists the tests, so each step is looked up only once.
-    let with_new_name = |step: &Step| {
-        let new = step.in_edition(edition_of(PART)).expect("both editions have every step of Raft");
-        (step.name, new.name)
-    };
-    let steps: Vec<_> = lab_of_part("2A").steps().map(with_new_name).collect();
-    let extra = all.iter().filter(|case| {
-        matches!(
-            case.about.kind,
-            TestKind::Extra | TestKind::Alias | TestKind::Threaded | TestKind::World
-        )
-    });
-    let renamed = extra.map(|case| {
-        let TestCase { part, name, title, kind, .. } = case.about;
-        // Only the course's own tests count towards the result in 2026.
-        let kind = if kind == TestKind::Threaded { TestKind::Extra } else { kind };
-        let (_, new) = steps.iter().find(|(old, _)| *old == part).expect("each part is a step");
-        // A suite lists its tests once, and needs their names until it exits.
-        let rename = |text: &str| &*text.replace(part, new).leak();
-        let about =
-            TestCase { part: PART, name: rename(name), title: rename(title), kind, ..case.about };
-        Case { about, ..*case }
-    });
-    renamed
-        .filter(|case| CASES.iter().all(|official| official.about.name != case.about.name))
-        .collect()
+pub(crate) async fn follower_failure_3b(sim: Sim) {
+    let servers = 3;
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    cfg.one(101, servers, false).await;
+    let leader = cfg.check_one_leader().await;
+    cfg.disconnect(leader + 1);
+    cfg.one(102, servers - 1, false).await;
+    tokio::time::sleep(ELECTION_TIMEOUT).await;
+    cfg.one(103, servers - 1, false).await;
+    let leader = cfg.check_one_leader().await;
+    [1, 2].into_iter().for_each(|k| cfg.disconnect(leader + k));
+    let (index, term, accepted) = cfg.start_on(leader, 104).expect("the leader is alive");
+    sim.check(
+        accepted,
+        format!(
+            "leader rejected Start()\nserver {leader} was the leader, but reports that it is not the leader of its current term {term}"
+        ),
+    );
+    sim.check(index == 4, format!("expected index 4, got {index}"));
+    check_index_is_not_committed(&cfg, index).await;
+    cfg.end("");
+}
+
+pub(crate) async fn leader_failure_3b(sim: Sim) {
+    let servers = 3;
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    cfg.one(101, servers, false).await;
+    cfg.disconnect(cfg.check_one_leader().await);
+    cfg.one(102, servers - 1, false).await;
+    tokio::time::sleep(ELECTION_TIMEOUT).await;
+    cfg.one(103, servers - 1, false).await;
+    cfg.disconnect(cfg.check_one_leader().await);
+    for server in 0..servers {
+        cfg.start_on(server, 104);
+    }
+    check_index_is_not_committed(&cfg, 4).await;
+    cfg.end("");
+}
+
+async fn check_index_is_not_committed(cfg: &Config, index: u64) {
+    tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
+    let (count, _) = cfg.n_committed(index);
+    let details = cfg.lock_delivered_logs().describe_deliveries_at(index);
+    cfg.sim().check(
+        count == 0,
+        format!(
+            "{count} committed but no majority\n{details}\n\
+             a majority of the servers is disconnected, so no server may deliver index \
+             {index}"
+        ),
+    );
 }
 
 /// Like `persist1_2c`, but servers crash where that test only disconnects them.

@@ -10,11 +10,13 @@ use std::time::Duration;
 use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::sleep;
 
-use super::{
-    applier::{ServiceTiming, ServiceTimingByServer},
-    config::Config,
+use crate::{
     extra::check_all_servers_agree,
-    waits::ELECTION_TIME_LIMIT,
+    harness::{
+        applier::{ServiceTiming, ServiceTimingByServer},
+        config::Config,
+        waits::ELECTION_TIME_LIMIT,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -33,7 +35,7 @@ pub(super) const HAND_WRITTEN_SCHEDULE_CASES: &[Case] = cases! {
     "2C" Extra slow "TestFigure8Stage2C" figure8_from_schedule_2c "Test (2C): five servers for replaying Figure 8 from a schedule";
 };
 
-pub(super) const SERVER_COUNT: usize = 3;
+pub(crate) const SERVER_COUNT: usize = 3;
 
 /// Enough time for an election, in milliseconds. The election timeouts of known solutions are at
 /// most 0.7 s, and collecting the votes takes a little longer.
@@ -203,7 +205,7 @@ async fn submit_commands_to_leaders(cfg: &Config, commands: usize, idle_ms: u64)
 
 impl Config {
     /// Ends the faults, and checks that one server becomes leader and all servers reach its term.
-    pub(super) async fn end_faults_and_check_election(&self) {
+    pub(crate) async fn end_faults_and_check_election(&self) {
         sleep(self.end_faults()).await;
         self.wait_for_one_leader_and_term().await;
     }
@@ -230,7 +232,7 @@ impl Config {
 
     /// Ends the faults, and checks that the group works again and that all servers have delivered
     /// the same commands.
-    pub(super) async fn end_faults_and_check_agreement(&self) {
+    pub(crate) async fn end_faults_and_check_agreement(&self) {
         let late = self.end_faults();
         let mut last = self.one(self.random_command(), SERVER_COUNT, true).await;
         if !late.is_zero() {
@@ -249,7 +251,7 @@ impl Config {
 
     /// Ends the faults and repairs the group. Returns the time until all delayed messages have
     /// arrived.
-    pub(super) fn end_faults(&self) -> Duration {
+    pub(crate) fn end_faults(&self) -> Duration {
         self.heal();
         self.sim().allow_faults(AllowedFaults::None)
     }

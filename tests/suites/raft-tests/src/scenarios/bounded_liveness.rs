@@ -11,9 +11,9 @@ use raft_storage::Term;
 use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::Instant;
 
-use super::{
+use super::bounded::SERVER_COUNT;
+use crate::harness::{
     applier::{ServiceTiming, ServiceTimingByServer},
-    bounded::SERVER_COUNT,
     config::Config,
 };
 

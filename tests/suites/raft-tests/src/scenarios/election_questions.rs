@@ -1,5 +1,5 @@
 //! Scenarios that act out and check the lectures' questions about elections. See
-//! [`super::scenarios`].
+//! [`super::log_questions`].
 
 use std::time::Duration;
 
@@ -8,10 +8,8 @@ use raft_storage::Term;
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 
-use super::{
-    config::Config,
-    scenarios::{check_commands_committed, status, submit_to_leader},
-};
+use super::log_questions::{check_commands_committed, status, submit_to_leader};
+use crate::harness::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Scenario "ScenarioTwoLeaders" two_leaders "Scenario: two leaders at the same time";

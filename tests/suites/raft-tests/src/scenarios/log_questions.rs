@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use raft_storage::{Index, Term, status::Status};
 use simulator::{Case, Sim, cases};
 
-use super::{config::Config, logs::Value};
+use crate::harness::{config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Scenario "ScenarioCommitPrefix" committing_an_entry_commits_earlier_entries "Scenario: committing an entry commits all earlier ones";
@@ -19,7 +19,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Returns the status of a running server, or `None` while it is busy. Skips the test if the
 /// solution never reports a status.
 #[track_caller]
-pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
+pub(crate) fn status(cfg: &Config, i: usize) -> Option<Status> {
     let status = cfg.running_raft(i).status();
     if status.is_none() {
         cfg.shared.cluster.skip_test_unless_status_is_reported(cfg.sim());
@@ -29,7 +29,7 @@ pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
 
 /// Submits a command directly to the leader, which must accept it. Returns the command's index and
 /// term.
-pub(super) fn submit_to_leader(cfg: &Config, leader: usize, command: u64) -> (Index, Term) {
+pub(crate) fn submit_to_leader(cfg: &Config, leader: usize, command: u64) -> (Index, Term) {
     match cfg.start_on(leader, command) {
         Some((index, term, true)) => (index, term),
         Some((_, term, false)) => cfg
@@ -185,7 +185,7 @@ async fn submit_three_commands_to_minority(
 /// Checks that at least `servers` servers have delivered these commands at these indices, and that
 /// no server delivered a different command there.
 #[track_caller]
-pub(super) fn check_commands_committed(
+pub(crate) fn check_commands_committed(
     cfg: &Config,
     indices: RangeInclusive<Index>,
     commands: &[u64],

@@ -2,7 +2,7 @@
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
-use super::{config::Config, logs::Value};
+use crate::harness::{config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra slow "TestPlay2A" play_2a "Test (2A): servers to play with";

@@ -4,11 +4,10 @@ use rand::{RngExt, rngs::SmallRng, seq::IteratorRandom};
 use simulator::{Case, Sim, cases};
 
 use super::{check_balanced_with_fewest_moves, moved_shards};
-use crate::common::{Config as ShardConfig, Gid, N_SHARDS};
-use crate::{
+use crate::harness::{
     checks::check_groups_and_balance,
     client::{Client, Groups, group_with_gid_prefixed_servers},
-    common::NO_GROUP,
+    common::{Config as ShardConfig, Gid, N_SHARDS, NO_GROUP},
     config::Config,
 };
 

@@ -13,9 +13,9 @@ use futures::future::join_all;
 use rand::RngExt;
 use simulator::{Case, Sim, cases};
 
-use crate::common::Gid;
-use crate::{
-    checks::check_groups_and_balance, client::group_with_gid_prefixed_servers, config::Config,
+use crate::harness::{
+    checks::check_groups_and_balance, client::group_with_gid_prefixed_servers, common::Gid,
+    config::Config,
 };
 
 pub(super) const CASES: &[Case] = cases! {

@@ -5,7 +5,7 @@ use rand::RngExt;
 use simulator::{Case, Sim, cases};
 
 use super::division::make_random_change;
-use crate::config::Config;
+use crate::harness::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestSameConfigsStrict4A" same_configs_4a "Test: all configurations are the same on every server (4A)";

@@ -15,8 +15,10 @@ use simulator::{Case, Sim};
 
 pub use self::division::make_random_change;
 
-use super::{checks::check_groups_and_balance, common::NO_GROUP};
-use crate::common::{Config as ShardConfig, Gid, N_SHARDS};
+use crate::harness::{
+    checks::check_groups_and_balance,
+    common::{Config as ShardConfig, Gid, N_SHARDS, NO_GROUP},
+};
 
 pub(super) fn cases() -> Vec<Case> {
     [

@@ -3,7 +3,7 @@
 use clients::PreemptedLeader;
 use simulator::{Case, Sim, cases};
 
-use crate::{
+use crate::harness::{
     client::{Client, group_with_gid_prefixed_servers},
     config::Config,
 };

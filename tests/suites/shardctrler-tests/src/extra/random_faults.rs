@@ -8,9 +8,8 @@ use rand::{RngExt, rngs::SmallRng};
 use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::{checks::check_groups_and_balance, config::Config};
-
 use super::faults::{CLERK_COUNT, run_concurrent_config_changes};
+use crate::harness::{checks::check_groups_and_balance, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and duplicated requests, every change is made once (4A)";

@@ -3,11 +3,10 @@
 use simulator::{Case, Sim, cases};
 
 use super::check_balanced_with_fewest_moves;
-use crate::common::Config as ShardConfig;
-use crate::{
+use crate::harness::{
     checks::{check_same_config, check_servers},
     client::group,
-    common::NEWEST,
+    common::{Config as ShardConfig, NEWEST},
     config::Config,
 };
 

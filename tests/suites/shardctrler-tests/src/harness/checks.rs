@@ -2,7 +2,7 @@
 
 use simulator::{Sim, finding};
 
-use crate::common::{Config, Gid, N_SHARDS};
+use super::common::{Config, Gid, N_SHARDS};
 
 /// Checks that exactly these groups exist, that every shard belongs to one of them, and that their
 /// shard counts differ by at most one. If `groups` is empty, only the absence of groups is checked,
@@ -96,7 +96,7 @@ pub fn check_servers(sim: &Sim, config: &Config, gid: Gid, wanted: &[&str]) {
 /// Their groups are 100 to 190, or 1000 to 1009, and 11 to 15. It is kept as in the course.
 /// `TestMinimalTransfersStrict4A` checks the groups that do exist.
 #[track_caller]
-pub(super) fn check_groups_1_to_10_gained_no_shards(
+pub(crate) fn check_groups_1_to_10_gained_no_shards(
     sim: &Sim,
     one: &Config,
     two: &Config,

@@ -34,7 +34,7 @@ impl<S: Solution> Harness<S> {
 }
 
 impl<S: Solution> Client<S> {
-    pub(super) fn new(config: Harness<S>, number: u64, ends: &[End]) -> Self {
+    pub(crate) fn new(config: Harness<S>, number: u64, ends: &[End]) -> Self {
         Client { config, clerk: S::adapter().new_clerk(ends), number }
     }
 

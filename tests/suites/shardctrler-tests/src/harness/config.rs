@@ -110,7 +110,7 @@ impl<S: Solution> Harness<S> {
 
     /// Allocates a number for a new clerk, and creates the clerk's endpoints to all servers.
     /// Returns the number and the endpoints, which are in random order.
-    pub(super) fn allocate_clerk_endpoints(&self) -> (u64, Vec<labrpc::End>) {
+    pub(crate) fn allocate_clerk_endpoints(&self) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
         (number, self.cluster().create_clerk_endpoints(number, &mut self.shared.clerks.lock()))
     }
@@ -166,7 +166,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Counts one call of a clerk.
-    pub(super) fn count_clerk_call(&self) {
+    pub(crate) fn count_clerk_call(&self) {
         self.shared.calls.fetch_add(1, Ordering::Relaxed);
     }
 

@@ -8,10 +8,8 @@ use labrpc::End;
 use raft_storage::{ServerId, persister::Persister};
 use simulator::Sim;
 
-use crate::{
-    Groups,
-    common::{Config, ConfigNum, Gid},
-};
+use super::common::{Config, ConfigNum, Gid};
+use crate::Groups;
 
 /// Creates a solution's servers and clerks. `interface.rs` in the crate `shardctrler-suite`
 /// describes their methods.

@@ -1,16 +1,18 @@
 //! `TestMulti`, which changes several groups at a time. Its five sections share one cluster.
+//!
+//! Ports this test from `src/shardctrler/test_test.go` of Spring 2022.
 
 use simulator::{Case, Sim, cases};
 
-use super::{
+use crate::harness::{
     checks::{
         check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
         check_servers,
     },
     client::{Client, Groups, group, group_with_gid_prefixed_servers},
+    common::{Config as ShardConfig, Gid},
     config::Config,
 };
-use crate::common::{Config as ShardConfig, Gid};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Official "TestMulti" multi "Test: Multi-group join/leave";

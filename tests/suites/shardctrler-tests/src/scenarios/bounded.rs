@@ -1,9 +1,9 @@
 //! A scenario for `lab explore`, with a few configuration changes. It is so short that every
-//! possible fault can be tried. See `tests/suites/raft-tests/src/bounded.rs` for how it works.
+//! possible fault can be tried. See `scenarios/bounded.rs` in `raft-tests` for how it works.
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
-use super::{checks::check_groups_and_balance, client::group, config::Config};
+use crate::harness::{checks::check_groups_and_balance, client::group, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" World "TestWorldChanges4A" concurrent_config_changes_4a "Test: a short run for `lab explore`, with a few configuration changes (4A)";

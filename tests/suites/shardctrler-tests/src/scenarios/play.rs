@@ -3,7 +3,7 @@
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
-use super::{
+use crate::harness::{
     client::{Client, group},
     config::Config,
 };

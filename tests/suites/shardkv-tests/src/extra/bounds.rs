@@ -12,8 +12,7 @@ use protocol::Clock;
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::solution::key2shard;
-use crate::{client::ExpectedValues, config::Config};
+use crate::harness::{client::ExpectedValues, config::Config, solution::key2shard};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestLatencyStrict4B" unaffected_shards_keep_low_latency "Test: operations on unaffected shards during a change";

@@ -8,14 +8,16 @@ use shardctrler_tests::common::NEWEST;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::solution::key2shard;
 use crate::{
-    appenders::AppenderSettings,
-    client::{ExpectedValues, join_first_group_and_put_ten_keys},
-    config::{CONTROLLER_NAME_PREFIX, Config},
-    group::SERVERS_PER_GROUP,
+    harness::{
+        appenders::AppenderSettings,
+        client::{ExpectedValues, join_first_group_and_put_ten_keys},
+        config::{CONTROLLER_NAME_PREFIX, Config},
+        group::SERVERS_PER_GROUP,
+        random_ops::RandomOpClients,
+        solution::key2shard,
+    },
     ms,
-    random_ops::RandomOpClients,
 };
 
 pub(super) const CASES: &[Case] = cases! {

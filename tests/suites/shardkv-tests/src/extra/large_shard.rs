@@ -3,7 +3,10 @@
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::sleep;
 
-use crate::{client::join_first_group_and_put_ten_keys, config::Config, ms};
+use crate::{
+    harness::{client::join_first_group_and_put_ten_keys, config::Config},
+    ms,
+};
 
 /// The test that needs the real servers' transport, which the suite adds for `DISK=1`.
 pub const LARGE_SHARD_CASES: &[Case] = cases! {

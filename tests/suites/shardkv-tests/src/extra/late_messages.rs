@@ -7,8 +7,11 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    config::Config, group::SERVERS_PER_GROUP, ms, random_ops::RandomOpClients,
-    script::ScriptedController,
+    harness::{
+        config::Config, group::SERVERS_PER_GROUP, random_ops::RandomOpClients,
+        script::ScriptedController,
+    },
+    ms,
 };
 
 pub(super) const CASES: &[Case] = cases! {

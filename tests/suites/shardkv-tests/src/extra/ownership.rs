@@ -7,7 +7,7 @@ use shardctrler_tests::common::NO_GROUP;
 use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::{client::join_first_group_and_put_ten_keys, config::Config};
+use crate::harness::{client::join_first_group_and_put_ten_keys, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestNobodyStrict4B" all_groups_leave "Test: all groups leave, and the data stays";

@@ -3,7 +3,7 @@
 use clients::PreemptedLeader;
 use simulator::{Case, Sim, cases};
 
-use crate::{client::Client, config::Config};
+use crate::harness::{client::Client, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPreemptedHandler4B" preempted_handler_4b "Test: a handler is preempted after Start() (4B)";

@@ -1,12 +1,12 @@
 //! Tests in which a script moves the shards, so that Lab 4B can be tested without Lab 4A. See
-//! [`crate::script`] for the script format.
+//! [`crate::harness::script`] for the script format.
 
 use std::{env, time::Duration};
 
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
-use crate::{
+use crate::harness::{
     appenders::AppenderSettings, client::ExpectedValues, config::Config, script::ScriptedController,
 };
 

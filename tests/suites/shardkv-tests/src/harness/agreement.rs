@@ -2,7 +2,7 @@
 
 /// Merges the status lines of one group's servers into a single line if they differ only in the
 /// role.
-pub(super) fn merge_status_lines(lines: Vec<String>) -> Vec<String> {
+pub(crate) fn merge_status_lines(lines: Vec<String>) -> Vec<String> {
     if lines.len() > 1 && lines.iter().all(|line| line.ends_with(": dead")) {
         return vec![format!("{} servers: dead", lines.len())];
     }

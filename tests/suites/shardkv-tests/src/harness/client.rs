@@ -20,7 +20,7 @@ pub struct Client<S: Solution = RegisteredSolution> {
 }
 
 /// Returns a client's name in the network, the trace and reports.
-pub(super) fn client_name(number: u64) -> String {
+pub(crate) fn client_name(number: u64) -> String {
     format!("client {number}")
 }
 
@@ -31,14 +31,14 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Creates a client of the controller whose server names start with `controller`.
-    pub(super) fn make_client_for_controller(&self, controller: &str) -> Client<S> {
+    pub(crate) fn make_client_for_controller(&self, controller: &str) -> Client<S> {
         let (number, clerk) = self.create_numbered_clerk(controller);
         Client::new(self.clone(), number, clerk)
     }
 }
 
 impl<S: Solution> Client<S> {
-    pub(super) fn new(config: Harness<S>, number: u64, clerk: Box<dyn Clerk>) -> Self {
+    pub(crate) fn new(config: Harness<S>, number: u64, clerk: Box<dyn Clerk>) -> Self {
         Client { config, number, clerk, caller: CallRecorder::new(client_name(number)) }
     }
 

@@ -28,11 +28,11 @@ use super::{
 };
 
 /// The number of groups in the course's tests. Their gids are 100, 101 and 102.
-pub(super) const GROUP_COUNT: usize = 3;
+pub(crate) const GROUP_COUNT: usize = 3;
 const FIRST_GID: Gid = 100;
 
 /// The prefix of the controller's server names.
-pub(super) const CONTROLLER_NAME_PREFIX: &str = "ctrler";
+pub(crate) const CONTROLLER_NAME_PREFIX: &str = "ctrler";
 
 /// The harness as the tests of this crate use it. The name is the course's.
 pub(crate) type Config = Harness<RegisteredSolution>;
@@ -43,27 +43,27 @@ type Controller<S> = Cluster<<<S as Solution>::Controller as shardctrler_tests::
 /// The harness of one test of the solution `S`. Clones share the same harness.
 #[derive(Clone)]
 pub struct Harness<S: Solution> {
-    pub(super) shared: Arc<HarnessState<S>>,
+    pub(crate) shared: Arc<HarnessState<S>>,
 }
 
 /// The state that all clones of a harness share.
-pub(super) struct HarnessState<S: Solution> {
+pub(crate) struct HarnessState<S: Solution> {
     sim: Sim,
     net: Network,
-    pub(super) ends: Arc<EndpointFactory>,
-    pub(super) controller: Controller<S>,
+    pub(crate) ends: Arc<EndpointFactory>,
+    pub(crate) controller: Controller<S>,
     /// The name prefix of the controller servers that all groups and clerks query.
     asked: &'static str,
-    pub(super) groups: Vec<Group<S>>,
+    pub(crate) groups: Vec<Group<S>>,
     raft_state_bytes_max: Option<usize>,
     /// The tester's own controller clerk. The lock ensures that it makes one change at a time.
-    pub(super) changes: tokio::sync::Mutex<Box<dyn ControllerClerk>>,
+    pub(crate) changes: tokio::sync::Mutex<Box<dyn ControllerClerk>>,
     /// The workload and the faults use separate random streams, so that a change in one does not
     /// reshuffle the other.
     workload: Lock<SmallRng>,
     faults: Lock<SmallRng>,
     log: OperationLog,
-    pub(super) sight: ShardObserver,
+    pub(crate) sight: ShardObserver,
     clients: AtomicU64,
     baseline: Lock<SectionStartCounters>,
 }
@@ -123,7 +123,7 @@ impl<S: Solution> Harness<S> {
 
     /// Like `with_groups`, but starts no controller. Servers and clerks query the servers whose
     /// names start with `asked`.
-    pub(super) fn without_controller(
+    pub(crate) fn without_controller(
         sim: &Sim,
         asked: &'static str,
         groups: usize,
@@ -281,13 +281,13 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Like `query_newest_config`, but returns the type that the harness itself uses.
-    pub(super) async fn query_controller(&self) -> Configuration {
+    pub(crate) async fn query_controller(&self) -> Configuration {
         self.shared.changes.lock().await.query(NEWEST).await
     }
 
     /// Returns the configuration that a change created, or the newest one if the reply does not
     /// contain it.
-    pub(super) async fn configuration_after_change(
+    pub(crate) async fn configuration_after_change(
         &self,
         what: &str,
         answer: Answer,
@@ -314,13 +314,13 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Returns the name prefix of the controller servers that all groups and clerks query.
-    pub(super) fn controller_name_prefix(&self) -> &'static str {
+    pub(crate) fn controller_name_prefix(&self) -> &'static str {
         self.shared.asked
     }
 
     /// Allocates a number for a new client, and creates a clerk that queries the controller whose
     /// server names start with `controller`. Returns the number and the clerk.
-    pub(super) fn create_numbered_clerk(&self, controller: &str) -> (u64, Box<dyn Clerk>) {
+    pub(crate) fn create_numbered_clerk(&self, controller: &str) -> (u64, Box<dyn Clerk>) {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
         let name = super::client::client_name(number);
         let ends = &self.shared.ends;
@@ -422,7 +422,7 @@ impl<S: Solution> HarnessState<S> {
 }
 
 /// Starts a controller whose server names start with `prefix`.
-pub(super) fn start_controller<S: Solution>(
+pub(crate) fn start_controller<S: Solution>(
     sim: &Sim,
     net: &Network,
     prefix: &str,
@@ -434,7 +434,7 @@ pub(super) fn start_controller<S: Solution>(
 
 /// Starts controller server `i` from its storage, crashing it first if it is running, and connects
 /// it.
-pub(super) fn start_controller_server<S: Solution>(controller: &Controller<S>, i: usize) {
+pub(crate) fn start_controller_server<S: Solution>(controller: &Controller<S>, i: usize) {
     shardctrler_tests::start_server::<S::Controller>(controller, i);
     controller.connect(i);
 }

@@ -22,7 +22,7 @@ const SERVED_SHARDS_UNKNOWN_SKIP_REASON: &str =
 
 /// Returns how long the groups may take to reach the configuration `newest`. They may still have
 /// every earlier configuration before them, and the lab's page allows a second for each.
-pub(super) fn time_to_reach(newest: &Configuration) -> Duration {
+pub(crate) fn time_to_reach(newest: &Configuration) -> Duration {
     Duration::from_secs(newest.num.max(30))
 }
 
@@ -96,7 +96,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Like `groups_serving`, but returns `None` if the solution does not report this.
-    pub(super) fn serving_groups_if_reported(&self, shard: usize) -> Option<Vec<Gid>> {
+    pub(crate) fn serving_groups_if_reported(&self, shard: usize) -> Option<Vec<Gid>> {
         let mut serving = Vec::new();
         for (index, group) in self.shared.groups.iter().enumerate() {
             if let Some(server) = self.most_advanced_server(index)
@@ -109,7 +109,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Describes which client asked for a key, and which groups serve it.
-    pub(super) fn describe_key(&self, client: &str, key: &str) -> String {
+    pub(crate) fn describe_key(&self, client: &str, key: &str) -> String {
         let shard = S::adapter().key2shard(key);
         let serving = self.serving_groups_if_reported(shard);
         let serving =
@@ -161,7 +161,7 @@ impl<S: Solution> Harness<S> {
     /// Fails unless all groups finish their transfers. If servers do not report their progress,
     /// there is nothing to check, and this does not wait.
     #[track_caller]
-    pub(super) fn check_that_transfers_finish(&self) -> impl Future<Output = ()> + Send {
+    pub(crate) fn check_that_transfers_finish(&self) -> impl Future<Output = ()> + Send {
         self.wait_for_shard_transfers(&[0, 1, 2], Duration::ZERO)
     }
 
@@ -245,7 +245,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Creates a clerk of the controller whose server names start with `prefix`.
-    pub(super) fn make_controller_clerk(&self, prefix: &str) -> Box<dyn Clerk> {
+    pub(crate) fn make_controller_clerk(&self, prefix: &str) -> Box<dyn Clerk> {
         S::Controller::adapter()
             .new_clerk(&self.shared.ends.make_controller_endpoints("tester", prefix).1)
     }

@@ -32,7 +32,7 @@ pub struct Group<S: Solution = RegisteredSolution> {
 }
 
 /// Creates enabled endpoints with unique names.
-pub(super) struct EndpointFactory {
+pub(crate) struct EndpointFactory {
     net: Network,
     count: AtomicU64,
     /// The endpoints of each owner. This is an ordered map because creating one more hash map would
@@ -55,7 +55,7 @@ struct Link {
 
 /// What the network does with the messages of a link, whatever they mean.
 #[derive(Clone, Copy)]
-pub(super) enum Delayed {
+pub(crate) enum Delayed {
     /// Calls fail, and [`EndpointFactory::deliver_delayed_requests`] delivers their requests later.
     Requests,
     /// Requests are executed, but their callers wait until [`EndpointFactory::end_delays`].
@@ -85,7 +85,7 @@ impl Delay {
 
 /// Counts the calls from the clients or servers `from` to the servers `to`, whatever they mean.
 #[derive(Default)]
-pub(super) struct Traffic {
+pub(crate) struct Traffic {
     from: Vec<String>,
     to: Vec<String>,
     counts: Lock<CallCounts>,
@@ -93,14 +93,14 @@ pub(super) struct Traffic {
 
 /// How many calls have reached each stage.
 #[derive(Clone, Copy, Default)]
-pub(super) struct CallCounts {
-    pub(super) sent: usize,
-    pub(super) arrived: usize,
-    pub(super) returned: usize,
+pub(crate) struct CallCounts {
+    pub(crate) sent: usize,
+    pub(crate) arrived: usize,
+    pub(crate) returned: usize,
 }
 
 impl Traffic {
-    pub(super) fn counts(&self) -> CallCounts {
+    pub(crate) fn counts(&self) -> CallCounts {
         *self.counts.lock()
     }
 
@@ -137,7 +137,7 @@ struct EndpointOwner {
 }
 
 impl EndpointFactory {
-    pub(super) fn new(net: Network) -> Arc<EndpointFactory> {
+    pub(crate) fn new(net: Network) -> Arc<EndpointFactory> {
         let (owners, links, delays, watches) = Default::default();
         Arc::new(EndpointFactory { net, count: AtomicU64::new(0), owners, links, delays, watches })
     }
@@ -161,14 +161,14 @@ impl EndpointFactory {
     }
 
     /// Delays these messages of all calls from the clients or servers `from` to the servers `to`.
-    pub(super) fn delay(&self, messages: Delayed, from: Vec<String>, to: Vec<String>) {
+    pub(crate) fn delay(&self, messages: Delayed, from: Vec<String>, to: Vec<String>) {
         let delay = Delay { from, to, messages };
         self.links.lock().iter().for_each(|link| delay.apply(&self.net, link));
         self.delays.lock().push(delay);
     }
 
     /// Starts to count the calls from `from` to `to`. A link has only its newest counter.
-    pub(super) fn watch(&self, from: Vec<String>, to: Vec<String>) -> Arc<Traffic> {
+    pub(crate) fn watch(&self, from: Vec<String>, to: Vec<String>) -> Arc<Traffic> {
         let traffic = Arc::new(Traffic { from, to, ..Traffic::default() });
         self.links.lock().iter().for_each(|link| traffic.attach(&self.net, link));
         self.watches.lock().push(traffic.clone());
@@ -176,19 +176,19 @@ impl EndpointFactory {
     }
 
     /// Returns whether a delayed request is waiting to be delivered.
-    pub(super) fn has_delayed_requests(&self) -> bool {
+    pub(crate) fn has_delayed_requests(&self) -> bool {
         self.links.lock().iter().any(|link| self.net.kept(&link.end) > 0)
     }
 
     /// Lets the calls that are waiting continue, and ends all delays.
-    pub(super) fn release_delayed_calls(&self) {
+    pub(crate) fn release_delayed_calls(&self) {
         self.links.lock().iter().for_each(|link| self.net.release(&link.end));
         self.end_delays();
     }
 
     /// Lets all later messages through. The delayed replies are lost, and the delayed requests can
     /// still be delivered.
-    pub(super) fn end_delays(&self) {
+    pub(crate) fn end_delays(&self) {
         self.delays.lock().clear();
         for link in self.links.lock().iter() {
             self.net.keep_no_requests(&link.end);
@@ -198,14 +198,14 @@ impl EndpointFactory {
 
     /// Delivers one delayed request from each of the first `count` endpoints that have such a
     /// request, even if its receiver has restarted since.
-    pub(super) fn deliver_delayed_requests(&self, count: usize) {
+    pub(crate) fn deliver_delayed_requests(&self, count: usize) {
         let links = self.links.lock();
         let waiting = links.iter().filter(|link| self.net.kept(&link.end) > 0);
         waiting.take(count).for_each(|link| self.net.deliver_kept_all_the_same(&link.end, 1));
     }
 
     /// Enables or disables all of an owner's endpoints, including those that it creates later.
-    pub(super) fn set_endpoints_enabled(&self, owner: &str, enabled: bool) {
+    pub(crate) fn set_endpoints_enabled(&self, owner: &str, enabled: bool) {
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
         owner.is_cut_off = !enabled;
@@ -214,14 +214,14 @@ impl EndpointFactory {
 
     /// Returns the labs' `make_end` function for `owner`. It turns a server's name into an endpoint
     /// that leads to that server.
-    pub(super) fn make_end(self: &Arc<Self>, owner: &str) -> MakeEnd {
+    pub(crate) fn make_end(self: &Arc<Self>, owner: &str) -> MakeEnd {
         let (ends, owner) = (self.clone(), owner.to_owned());
         Arc::new(move |server| ends.make_named_endpoint(&owner, server).1)
     }
 
     /// Creates endpoints from `owner` to a controller's servers, in order. Returns their names and
     /// the endpoints.
-    pub(super) fn make_controller_endpoints(
+    pub(crate) fn make_controller_endpoints(
         &self,
         owner: &str,
         prefix: &str,
@@ -233,7 +233,7 @@ impl EndpointFactory {
 }
 
 impl<S: Solution> Group<S> {
-    pub(super) fn new(
+    pub(crate) fn new(
         sim: &Sim,
         ends: &Arc<EndpointFactory>,
         gid: Gid,
@@ -256,7 +256,7 @@ impl<S: Solution> Group<S> {
 
     /// Starts server `i` from its storage, crashing it first if it is running, and connects it. It
     /// queries the controller whose server names start with `controller`.
-    pub(super) fn start_server(&self, i: usize, controller: &str) {
+    pub(crate) fn start_server(&self, i: usize, controller: &str) {
         if self.cluster.is_alive(i) {
             self.shutdown_server(i);
         }
@@ -280,13 +280,13 @@ impl<S: Solution> Group<S> {
     }
 
     /// Crashes server `i`, whether or not it is running. Its ends to other groups stay as they are.
-    pub(super) fn shutdown_server(&self, i: usize) {
+    pub(crate) fn shutdown_server(&self, i: usize) {
         self.set_controller_reachable(i, false);
         self.cluster.crash(i);
     }
 
     /// Connects server `i` to the controller, or disconnects it.
-    pub(super) fn set_controller_reachable(&self, i: usize, enabled: bool) {
+    pub(crate) fn set_controller_reachable(&self, i: usize, enabled: bool) {
         self.controller_ends.lock()[i].iter().for_each(|name| self.ends.net.enable(name, enabled));
     }
 }

@@ -17,7 +17,7 @@ use shardctrler_tests::common::{Config as Configuration, ConfigNum, Gid};
 use simulator::{Lock, Payload, Sim};
 use trace::gid_of;
 
-use crate::solution::Adapter;
+use super::solution::Adapter;
 
 /// How many leading characters of a value are used to recognise it.
 const VALUE_PREFIX_LENGTH: usize = 32;
@@ -28,7 +28,7 @@ const PENDING_CONTROLLER_REPLIES_MAX: usize = 100;
 /// Watches the network's messages for configurations and shard transfers. Clones share their
 /// observations.
 #[derive(Clone)]
-pub(super) struct ShardObserver(Arc<Lock<Observations>>);
+pub(crate) struct ShardObserver(Arc<Lock<Observations>>);
 
 // These collections are `BTreeMap`s and `BTreeSet`s, because creating one more hash map would
 // change the seeds of the hash maps in the code under test.
@@ -49,7 +49,7 @@ struct Observations {
 }
 
 impl ShardObserver {
-    pub(super) fn new(adapter: &'static dyn Adapter) -> Self {
+    pub(crate) fn new(adapter: &'static dyn Adapter) -> Self {
         let (configurations, keys, heard, carried, unread) = Default::default();
         Self(Arc::new(Lock::new(Observations {
             adapter,
@@ -62,13 +62,13 @@ impl ShardObserver {
     }
 
     /// Starts inspecting the messages of this network, if the run is recorded.
-    pub(super) fn watch(&self, sim: &Sim, net: &Network) {
+    pub(crate) fn watch(&self, sim: &Sim, net: &Network) {
         let (sight, sim) = (self.clone(), sim.clone());
         net.read_by(move |message| sight.0.lock().inspect_message(&sim, message));
     }
 
     /// Records a new configuration.
-    pub(super) fn record_configuration(&self, config: &Configuration) {
+    pub(crate) fn record_configuration(&self, config: &Configuration) {
         let Configuration { num, shards, .. } = config;
         let mut seen = self.0.lock();
         if *num == 0 || !is_run_recorded() || seen.configurations.contains_key(num) {
@@ -83,7 +83,7 @@ impl ShardObserver {
     }
 
     /// Records that a client writes a key.
-    pub(super) fn record_write(&self, op: Op, key: &str, value: &str) {
+    pub(crate) fn record_write(&self, op: Op, key: &str, value: &str) {
         if op == Op::Get || !is_run_recorded() {
             return;
         }

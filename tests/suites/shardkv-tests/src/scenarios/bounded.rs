@@ -1,11 +1,11 @@
 //! Scenarios for `lab explore`, with moving shards. They are so short that every possible fault can
-//! be tried. See `tests/suites/raft-tests/src/bounded.rs` for how they work.
+//! be tried. See `scenarios/bounded.rs` in `raft-tests` for how they work.
 
 use std::time::Duration;
 
 use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
 
-use super::{config::Config, script::ScriptedController};
+use crate::harness::{config::Config, script::ScriptedController};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" World "TestWorldHandOver4B" shard_transfer_4b "Test: a short run for `lab explore`, in which a shard moves to another group (4B)";

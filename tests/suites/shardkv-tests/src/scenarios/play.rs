@@ -5,7 +5,7 @@ use clients::play::{Call, PendingCalls};
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};
 
-use super::{client::Client, config::Config};
+use crate::harness::{client::Client, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestPlay4B" play_4b "Test: an interactive cluster for `lab play` (4B)";

@@ -7,8 +7,7 @@ use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
 use super::fixture::{Fixture, key_in_shard, value_of};
-use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND};
-use crate::shardcfg::Gid;
+use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND, shardcfg::Gid};
 
 pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestLostReplies5A" lost_replies_5a "Test (5A): lost requests and replies in one group";

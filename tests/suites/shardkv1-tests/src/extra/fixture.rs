@@ -9,8 +9,10 @@ use simulator::{Sim, Symptom};
 use tokio::time::{sleep, timeout};
 
 use super::interceptor::{Fault, Interceptor, Step};
-use crate::harness::{Controller, Harness, RELIABLE_SETTINGS, SECOND, TestSettings};
-use crate::shardcfg::{Gid, SHARDS, ShardConfig, key_to_shard};
+use crate::harness::{
+    Controller, Harness, RELIABLE_SETTINGS, SECOND, TestSettings,
+    shardcfg::{Gid, SHARDS, ShardConfig, key_to_shard},
+};
 
 /// Returns the key that the directed tests use in a shard.
 pub(super) fn key_in_shard(shard: usize) -> String {

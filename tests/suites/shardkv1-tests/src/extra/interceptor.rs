@@ -19,8 +19,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::harness::SECOND;
-use crate::solution::MakeEnd;
+use crate::harness::{SECOND, solution::MakeEnd};
 
 /// Every value of the directed tests contains this text.
 pub(super) const VALUE_MARKER: &str = "........";

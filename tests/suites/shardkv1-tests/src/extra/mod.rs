@@ -13,7 +13,7 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use self::fixture::key_in_shard;
 use crate::{
     harness::{Harness, KEY_COUNT, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS},
-    part_5b_5c::run_competing_controllers,
+    official::part_5c::run_competing_controllers,
 };
 
 const CASES: &[Case] = cases! {

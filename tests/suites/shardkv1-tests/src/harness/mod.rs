@@ -1,5 +1,8 @@
 //! The harness: the server that stores configurations, the groups, and the steps that tests share.
 
+pub(crate) mod shardcfg;
+pub(crate) mod solution;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     panic::Location,
@@ -26,8 +29,10 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::shardcfg::{FIRST_GID, Gid, SHARDS, ShardConfig, key_to_shard};
-use crate::solution::{MakeEnd, SolutionController, adapter};
+use crate::harness::{
+    shardcfg::{FIRST_GID, Gid, SHARDS, ShardConfig, key_to_shard},
+    solution::{MakeEnd, SolutionController, adapter},
+};
 
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
 

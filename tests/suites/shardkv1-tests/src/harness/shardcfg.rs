@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::solution::adapter;
+use super::solution::adapter;
 
 /// The number of a group of servers.
 pub type Gid = u64;

@@ -7,7 +7,7 @@ use kvraft1_tests::StartArgs;
 use kvsrv1_tests::{OpaqueCall, api::Clerk};
 use labrpc::End;
 
-use crate::shardcfg::{Gid, ShardConfig};
+use super::shardcfg::{Gid, ShardConfig};
 
 /// Creates and calls a solution's servers, controllers and clerks.
 pub trait Adapter: Sync {

@@ -1,17 +1,19 @@
 //! Part 5A: one controller moves shards between groups.
+//!
+//! Ports the tests of this part from `src/shardkv1/shardkv_test.go` of Spring 2026.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, timeout};
 
-use crate::shardcfg::{SHARDS, ShardConfig, key_to_shard};
-use crate::{
-    harness::{Harness, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS},
+use crate::harness::{
+    Harness, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS,
+    shardcfg::{SHARDS, ShardConfig, key_to_shard},
     solution::leader_known_to,
 };
 
-pub(crate) const CASES: &[Case] = cases! {
+pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Official "TestInitQuery5A" init_query_5a "Test (5A): Init and Query ...";
     "shardkv1" Official "TestStaticOneShardGroup5A" static_one_shard_group_5a "Test (5A): one shard group ...";
     "shardkv1" Official "TestJoinBasic5A" join_basic_5a "Test (5A): a group joins...";
@@ -161,7 +163,7 @@ async fn many_join_leave_unreliable_5a(sim: Sim) {
     many_join_leave(sim, UNRELIABLE_SETTINGS).await;
 }
 
-async fn many_join_leave(sim: Sim, setup: TestSettings) {
+pub(crate) async fn many_join_leave(sim: Sim, setup: TestSettings) {
     let (harness, mut controller) = Harness::start(&sim, setup).await;
     let mut data = harness.write_test_keys().await;
     controller.join_groups_or_warn(2..=9).await;
@@ -278,7 +280,7 @@ async fn many_concurrent_clerk_unreliable_5a(sim: Sim) {
 
 /// Clients write while eight groups join and leave. As in the course, they all use the key `k0`,
 /// whose shard moves three times.
-async fn run_concurrent_clerks_test(sim: Sim, clients: usize, setup: TestSettings) {
+pub(crate) async fn run_concurrent_clerks_test(sim: Sim, clients: usize, setup: TestSettings) {
     let (harness, mut controller) =
         Harness::start(&sim, setup.with_latency_for_busy_clients()).await;
     let puts = harness.start_racing_put_clients(clients, 1, 20 * SECOND);

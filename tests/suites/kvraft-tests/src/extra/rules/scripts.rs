@@ -1,4 +1,5 @@
-//! Checks that run a short script, with a slow message or a restored snapshot at each of its stages.
+//! Checks that run a short script, with a slow message or a restored snapshot at each of its
+//! stages.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, cases};
 use tokio::time::sleep;
 
 use super::stage::{ALL, KEY, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others};
-use crate::config::Config;
+use crate::harness::config::Config;
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestSlowServers3A" slow_servers_3a "Test: each message of a clerk takes ten seconds (3A)";

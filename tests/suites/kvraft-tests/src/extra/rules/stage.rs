@@ -6,7 +6,10 @@ use clients::{Story, wait_until};
 use simulator::Sim;
 use tokio::{task::JoinHandle, time::sleep};
 
-use crate::{client::Client, config::Config, generic::RECOVERY_TIMEOUT};
+use crate::{
+    harness::{client::Client, config::Config},
+    official::generic::RECOVERY_TIMEOUT,
+};
 
 /// The key that the checks write and read.
 pub(super) const KEY: &str = "k";

@@ -8,10 +8,12 @@ use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
-    directed::{RETRIED_SUBMIT, poll, wait_for_leader, wait_for_value},
-    service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
-    solution::{adapter, leader_known_to},
+    extra::directed::{RETRIED_SUBMIT, poll, wait_for_leader, wait_for_value},
+    harness::{
+        counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
+        service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
+        solution::{adapter, leader_known_to},
+    },
 };
 
 pub(crate) const CASES: &[Case] = cases! {

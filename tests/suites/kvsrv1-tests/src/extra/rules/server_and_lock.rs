@@ -4,14 +4,16 @@ use labrpc::Latency;
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::api::{Clerk, KvClerk};
 use crate::{
     Client,
     Reliability::Reliable,
     SERVER_NAME, Tester,
-    client::result_name,
-    directed::HOLD_DURATION,
-    lost_messages::{FaultyClerk, WAIT_DURATION, use_free_lock},
+    extra::lost_messages::{FaultyClerk, WAIT_DURATION, use_free_lock},
+    harness::{
+        api::{Clerk, KvClerk},
+        client::result_name,
+        directed::HOLD_DURATION,
+    },
 };
 
 pub(crate) const CASES: &[Case] = cases! {

@@ -9,8 +9,16 @@ use labrpc::Latency;
 use simulator::{Case, Sim, SlowPeers, SlowRound, cases};
 use tokio::time::sleep;
 
-use crate::api::{Clerk, Error, KvClerk, Version};
-use crate::{Client, Reliability::Reliable, Tester, client::result_name, events::TracedLock};
+use crate::{
+    Client,
+    Reliability::Reliable,
+    Tester,
+    harness::{
+        api::{Clerk, Error, KvClerk, Version},
+        client::result_name,
+        events::TracedLock,
+    },
+};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvsrv1" Extra "TestSlowServer" slow_server "Test: each message of a clerk takes ten seconds";

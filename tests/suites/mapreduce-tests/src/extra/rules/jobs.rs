@@ -5,8 +5,8 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 
 use super::recovery::{count_slow_calls, skip_if_task_may_have_timed_out};
-use crate::{
-    harness::JobHarness,
+use crate::harness::{
+    job::JobHarness,
     small_job::{
         FREE_TASK_TIME_MAX,
         Function::{self, Map, Reduce},

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 
-use crate::{
+use crate::harness::{
     finished_files::FinishedFiles,
     lossy_link::LossyLink,
     small_job::{

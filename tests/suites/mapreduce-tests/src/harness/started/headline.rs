@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use super::{ExitState, ProcessList, ProcessRecord};
 use crate::{
-    activity::Activity,
-    history::micros_since_1970,
+    harness::{activity::Activity, history::micros_since_1970, printed, timeline},
     interface::{COORDINATOR, WORKER},
-    printed, timeline,
 };
 
 /// A process counts as silent after this long, because a call of `map` or `reduce` may take five

@@ -3,7 +3,7 @@
 use raft_storage::Term;
 use simulator::{Case, Sim, cases};
 
-use crate::{
+use crate::harness::{
     config::Config,
     script::{ELECTION_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS},
 };

@@ -3,7 +3,7 @@
 use simulator::{Case, Sim, cases};
 
 use super::election::NO_TERM_BEGUN;
-use crate::{
+use crate::harness::{
     config::Config,
     script::{
         CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HANG_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS,

@@ -7,7 +7,7 @@ use super::{
     log::{STALLING_REQUESTS, check_requests_keep_timer},
     snapshots::start_behind_snapshot,
 };
-use crate::{
+use crate::harness::{
     config::Config,
     script::{ELECTION_MS, HEARTBEAT_MS, ROUND_TRIP_MS, TIMEOUT_MS},
     snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},

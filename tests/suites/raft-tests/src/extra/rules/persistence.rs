@@ -9,7 +9,7 @@ use trace::invariants::{NEVER_GOES_BACK, PERSISTED_BEFORE_ANSWERED};
 use super::election::{
     RESTART_INTERVAL_MS, check_second_candidate_loses, hold_vote_request, judge_second_vote,
 };
-use crate::{
+use crate::harness::{
     config::Config,
     script::{CATCH_UP_MS, COMMIT_MS, ELECTION_MS, ROUND_TRIP_MS},
 };

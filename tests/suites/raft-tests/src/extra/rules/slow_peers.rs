@@ -6,7 +6,7 @@
 use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, cases};
 
 use super::snapshots::commit_and_trim;
-use crate::{
+use crate::harness::{
     config::Config,
     script::{CATCH_UP_MS, HEARTBEAT_MS, POLL_MS, TIMEOUT_MS},
 };

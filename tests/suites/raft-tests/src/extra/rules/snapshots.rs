@@ -10,12 +10,14 @@ use super::log::{
     let_logs_diverge, wins_vote,
 };
 use crate::{
-    config::Config,
-    script::{
-        CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HANG_MS, HEARTBEAT_MS, ROUND_TRIP_MS, TIMEOUT_MS,
+    harness::{
+        config::Config,
+        script::{
+            CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HANG_MS, HEARTBEAT_MS, ROUND_TRIP_MS, TIMEOUT_MS,
+        },
+        snapshot_stage::large_command,
     },
-    snapshot_2d::MAX_LOG_SIZE,
-    snapshot_stage::large_command,
+    official::part_2d::MAX_LOG_SIZE,
 };
 
 pub(crate) const CASES: &[Case] = cases! {

@@ -7,12 +7,13 @@ use simulator::{Case, RuleGuard, Sim, Slow, SlowPeers, SlowRound, cases};
 use tokio::time::{sleep, timeout};
 
 use self::Change::{Join, Leave, Move};
-use crate::common::{Config as ShardConfig, ConfigNum, Gid, N_SHARDS};
 use crate::{
-    client::{Client, Groups, group_with_gid_prefixed_servers},
-    common::NEWEST,
-    config::Config,
     extra::{fewest_moves, moved_shards},
+    harness::{
+        client::{Client, Groups, group_with_gid_prefixed_servers},
+        common::{Config as ShardConfig, ConfigNum, Gid, N_SHARDS, NEWEST},
+        config::Config,
+    },
 };
 
 pub(crate) const CASES: &[Case] = cases! {

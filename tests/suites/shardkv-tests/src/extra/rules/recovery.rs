@@ -6,8 +6,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
-    client::Client,
-    group::{Delayed, SERVERS_PER_GROUP},
+    harness::{
+        client::Client,
+        group::{Delayed, SERVERS_PER_GROUP},
+    },
     ms,
 };
 

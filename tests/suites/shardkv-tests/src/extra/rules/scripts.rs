@@ -1,4 +1,5 @@
-//! Checks that run a short script, with a slow message or a restored snapshot at each of its stages.
+//! Checks that run a short script, with a slow message or a restored snapshot at each of its
+//! stages.
 
 use clients::wait_until;
 use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, cases};
@@ -9,9 +10,11 @@ use super::{
     stage::{A, B, Call, OLD, REACTION_TIME, Stage},
 };
 use crate::{
-    client::Client,
-    config::CONTROLLER_NAME_PREFIX,
-    group::{Delayed, SERVERS_PER_GROUP},
+    harness::{
+        client::Client,
+        config::CONTROLLER_NAME_PREFIX,
+        group::{Delayed, SERVERS_PER_GROUP},
+    },
     ms,
 };
 

@@ -10,8 +10,10 @@ use tokio::{
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
     RegisteredSolution,
-    config::{Config, start_controller},
-    group::{Delayed, SERVERS_PER_GROUP},
+    harness::{
+        config::{Config, start_controller},
+        group::{Delayed, SERVERS_PER_GROUP},
+    },
     ms,
 };
 

@@ -10,11 +10,13 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::solution::key2shard;
 use crate::{
-    client::Client,
-    config::Config,
-    group::{Delayed, SERVERS_PER_GROUP, Traffic},
+    harness::{
+        client::Client,
+        config::Config,
+        group::{Delayed, SERVERS_PER_GROUP, Traffic},
+        solution::key2shard,
+    },
     ms,
 };
 

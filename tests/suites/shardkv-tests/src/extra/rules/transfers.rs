@@ -6,8 +6,10 @@ use tokio::time::sleep;
 
 use super::stage::{A, B, Call, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
-    client::Client,
-    group::{Delayed, SERVERS_PER_GROUP},
+    harness::{
+        client::Client,
+        group::{Delayed, SERVERS_PER_GROUP},
+    },
     ms,
 };
 

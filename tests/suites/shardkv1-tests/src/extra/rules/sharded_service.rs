@@ -2,7 +2,6 @@
 
 use simulator::{Case, Sim, cases};
 
-use crate::shardcfg::{SHARDS, ShardConfig};
 use crate::{
     extra::{
         controllers::replace_controller_before,
@@ -10,8 +9,11 @@ use crate::{
         groups::{OLD_STEP_RULE, REPEATED_STEP_RULE, SAVED_NUMBERS_RULE, check_late_requests},
         interceptor::Step,
     },
-    harness::{Harness, RELIABLE_SETTINGS},
-    solution::leader_known_to,
+    harness::{
+        Harness, RELIABLE_SETTINGS,
+        shardcfg::{SHARDS, ShardConfig},
+        solution::leader_known_to,
+    },
 };
 
 pub(crate) const CASES: &[Case] = cases! {

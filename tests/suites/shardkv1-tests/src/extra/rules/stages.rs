@@ -11,14 +11,16 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::shardcfg::{Gid, SHARDS, ShardConfig};
 use crate::{
     extra::{
         fixture::{Change, Fixture, key_in_shard, value_of},
         groups::send_all_again,
         interceptor::{Fault, Step},
     },
-    harness::SECOND,
+    harness::{
+        SECOND,
+        shardcfg::{Gid, SHARDS, ShardConfig},
+    },
 };
 
 pub(crate) const CASES: &[Case] = cases! {

@@ -1,0 +1,5 @@
+//! The harness, which runs the servers and clerks, and injects faults.
+
+pub(crate) mod client;
+pub(crate) mod config;
+pub(crate) mod solution;
