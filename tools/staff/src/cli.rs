@@ -130,7 +130,7 @@ workspace below target/zoo, which is built and tested seed by seed until the fir
 mutants that are marked as harmless must pass.
 
   lab zoo                                run all mutants
-  lab zoo raft lab-4/shards-never-deleted
+  lab zoo raft shardkv/shards-never-deleted
                                          run a folder of mutants, or a single mutant
   lab zoo --resume --markdown zoo.md     run those without a result, then write a table
 

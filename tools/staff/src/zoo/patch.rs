@@ -81,22 +81,38 @@ pub(super) enum MutantCategory {
     Harmless,
 }
 
-/// Each folder with its group, in the order in which the mutants run.
-const MUTANT_FOLDERS: [(&str, MutantCategory); 14] = [
-    ("raft", MutantCategory::Lab),      // Raft: elections and the log
-    ("snapshots", MutantCategory::Lab), // Raft: snapshots and persistence
-    ("replies", MutantCategory::Lab),   // Raft: late, duplicated and stale messages
-    ("timers", MutantCategory::Lab),    // Raft: timers and liveness
+/// Each folder with its group, in the order in which the mutants run. A folder is named after the
+/// code that its mutants break, followed by their topic if that code has several folders.
+const MUTANT_FOLDERS: [(&str, MutantCategory); 15] = [
+    ("raft", MutantCategory::Lab),           // elections and the log
+    ("raft-snapshots", MutantCategory::Lab), // snapshots and persistence
+    ("raft-replies", MutantCategory::Lab),   // late, duplicated and stale messages
+    ("raft-timers", MutantCategory::Lab),    // timers and liveness
     ("mapreduce", MutantCategory::Lab),
-    ("lab-3", MutantCategory::Lab),
-    ("sessions", MutantCategory::Lab), // Services: duplicate detection and reads
-    ("lab-4", MutantCategory::Lab),
-    ("moves", MutantCategory::Lab), // Lab 4B: shard transfers
+    ("kvraft", MutantCategory::Lab),
+    ("service-sessions", MutantCategory::Lab), // Labs 3 and 4: duplicate detection and reads
+    ("shardctrler", MutantCategory::Lab),
+    ("shardkv", MutantCategory::Lab),
+    ("shardkv-moves", MutantCategory::Lab), // shard transfers
     ("spring-2026", MutantCategory::Lab),
-    ("real-servers", MutantCategory::Provided), // Real servers: storage, reads, transport, clients
-    ("framework", MutantCategory::Provided),    // Test framework: simulator, invariants, checker
-    ("second", MutantCategory::Alternative),
+    ("real-servers", MutantCategory::Provided), // storage, reads, transport, clients
+    ("framework", MutantCategory::Provided),    // simulator, invariants, checker
+    ("classic-solutions", MutantCategory::Alternative),
     ("harmless", MutantCategory::Harmless),
+];
+
+/// The folders of earlier releases, each with the folders that have its mutants now. Users'
+/// commands and stored results may still contain these names.
+const EARLIER_FOLDERS: [(&str, &[&str]); 9] = [
+    ("snapshots", &["raft-snapshots"]),
+    ("replies", &["raft-replies"]),
+    ("timers", &["raft-timers"]),
+    ("labs-1-3", &["mapreduce", "kvraft"]),
+    ("lab-3", &["kvraft"]),
+    ("sessions", &["service-sessions"]),
+    ("lab-4", &["shardctrler", "shardkv"]),
+    ("moves", &["shardkv-moves"]),
+    ("second", &["classic-solutions"]),
 ];
 
 /// The file of edits that remove the reference's internal checks. A student's code has no such
@@ -172,31 +188,31 @@ pub(super) fn select_mutants<'a>(
     all: &'a [MutantDefinition],
     names: &[String],
 ) -> Result<Vec<&'a MutantDefinition>, Error> {
-    let matches_name = |patch: &MutantDefinition, name: &str| {
-        let (folder, stem) = patch.name.split_once('/').unwrap_or_default();
-        let in_folder = |folder: &str| {
-            name.trim_end_matches('/') == folder || name == format!("{folder}/{stem}")
-        };
-        // The name `labs-1-3` selects the folders `mapreduce` and `lab-3`. It was their common
-        // folder in an earlier release, and users' commands may still contain it.
-        stem == name
-            || in_folder(folder)
-            || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")
-    };
     if let Some(unknown) =
-        names.iter().find(|name| !all.iter().any(|patch| matches_name(patch, name)))
+        names.iter().find(|name| !all.iter().any(|patch| patch.is_selected_by(name)))
     {
         let closest = most_similar_name(all.iter().map(|patch| patch.name.as_str()), unknown);
         let closest = closest.map(str::to_owned);
         return Err(Error::UnknownMutant { name: unknown.clone(), closest });
     }
     let is_selected = |patch: &&MutantDefinition| {
-        names.is_empty() || names.iter().any(|name| matches_name(patch, name))
+        names.is_empty() || names.iter().any(|name| patch.is_selected_by(name))
     };
     Ok(all.iter().filter(is_selected).collect())
 }
 
 impl MutantDefinition {
+    /// Returns whether `name` is this mutant's folder, its file name, or both. The folder may have
+    /// its name from an earlier release.
+    pub(super) fn is_selected_by(&self, name: &str) -> bool {
+        let (folder, stem) = self.name.split_once('/').unwrap_or_default();
+        let earlier = EARLIER_FOLDERS.iter().filter(|(_, present)| present.contains(&folder));
+        let in_folder = |folder: &str| {
+            name.trim_end_matches('/') == folder || name == format!("{folder}/{stem}")
+        };
+        stem == name || in_folder(folder) || earlier.map(|(earlier, _)| *earlier).any(in_folder)
+    }
+
     /// Returns the changed files with this mutant applied.
     ///
     /// # Errors
