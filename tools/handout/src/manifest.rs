@@ -77,8 +77,7 @@ pub(crate) fn adapt_workspace(
     let workspace = &mut manifest["workspace"];
     remove_keys(&mut workspace["dependencies"], omitted);
     if let Some(members) = workspace["members"].as_array_mut() {
-        let present = scope.folders();
-        members.retain(|folder| folder.as_str().is_some_and(|folder| present.contains(&folder)));
+        retain_members(members, &scope.folders());
     }
     // Limit `cargo test` to the student's labs, because all the rest takes minutes.
     workspace["default-members"] = value(scope.students_labs().map(Lab::folder).collect::<Array>());
@@ -94,6 +93,21 @@ pub(crate) fn adapt_workspace(
         }
     }
     protect_from_cargo_remove(manifest);
+}
+
+/// Removes the members that are not `present`. The comment above a group of members is stored with
+/// the group's first member, so it moves to the first one that stays, if there is one.
+fn retain_members(members: &mut Array, present: &[&str]) {
+    let mut heading = None;
+    let stays = |member: &Value| member.as_str().is_some_and(|folder| present.contains(&folder));
+    for member in members.iter_mut() {
+        let prefix = member.decor().prefix().and_then(|prefix| prefix.as_str());
+        heading = prefix.filter(|prefix| prefix.contains('#')).map(str::to_owned).or(heading);
+        if let Some(heading) = heading.take_if(|_| stays(member)) {
+            member.decor_mut().set_prefix(heading);
+        }
+    }
+    members.retain(stays);
 }
 
 /// Turns the workspace's dependencies and the profiles of single crates into inline tables.

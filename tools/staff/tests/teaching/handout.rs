@@ -450,6 +450,30 @@ fn every_dependency_is_present() {
     }
 }
 
+/// A handout's members stay below their own comments, and no other comment remains.
+#[test]
+fn the_members_keep_their_groups() {
+    let groups = |manifest: &str| -> Vec<(String, Vec<String>)> {
+        let (_, rest) = manifest.split_once("\nmembers = [").expect("the workspace has members");
+        let (list, _) = rest.split_once("\n]").expect("the list ends");
+        let group = |text: &str| {
+            let folders = text.split('"').skip(1).step_by(2).map(str::to_owned).collect();
+            (text.lines().next().unwrap_or_default().to_owned(), folders)
+        };
+        list.split('#').skip(1).map(group).collect()
+    };
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
+    let reference = fs::read_to_string(workspace.join("Cargo.toml")).expect("the manifest exists");
+    for (part, scope, handout) in all_handouts() {
+        let (mut expected, present) = (groups(&reference), scope.folders());
+        expected.retain_mut(|(_, folders)| {
+            folders.retain(|folder| present.contains(&folder.as_str()));
+            !folders.is_empty()
+        });
+        assert_eq!(groups(&file_texts(handout)[Path::new("Cargo.toml")]), expected, "{part}");
+    }
+}
+
 /// Staff build a submission with the reference's manifest, so it must offer every crate that the
 /// blank handout offers.
 #[test]
