@@ -144,7 +144,9 @@ impl Connection {
             .is_some_and(|silence| last_activity_after(silence.start).elapsed() > SILENCE_TIMEOUT)
     }
 
-    /// Records that a call has been waiting since `start`, unless a silence has already begun.
+    /// Records that the peer has owed a reply since `start`, which [`Self::is_dead`] compares with
+    /// `SILENCE_TIMEOUT`. If such a time is already recorded, and no message has arrived since,
+    /// that time is kept, so that new calls cannot make a dead connection look alive.
     fn record_waiting_since(&self, start: Instant) {
         self.lock_silent_since()
             .get_or_insert_with(|| Silence { start, messages: self.progress.messages() });

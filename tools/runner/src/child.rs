@@ -28,11 +28,11 @@ use crate::{
     verdict::{ProcessExit, ReceivedMessages, final_run_record, start_failure_record},
 };
 
-/// A guard thread inside the run's process normally ends the run at its time limit. If that thread
+/// A watchdog thread inside the run's process normally ends the run at its time limit. If it
 /// stops sending heartbeats, the parent kills the run this long after the limit.
 const KILL_DELAY_AFTER_TIME_LIMIT: Duration = Duration::from_secs(3);
 /// On a busy machine a run needs more wall time to use up its CPU time, and the heartbeats of its
-/// guard thread extend our deadline. We wait at most this many times the run's limit.
+/// watchdog extend our deadline. We wait at most this many times the run's limit.
 const TIME_LIMIT_EXTENSION_FACTOR_MAX: u32 = 40;
 /// How long a process may take to exit after reporting its result or being killed. If the process
 /// is waiting for a CPU, this is measured in CPU time.

@@ -88,7 +88,7 @@ impl SearchLevel<'_> {
     }
 
     /// Executes the only schedule that has no additional faults. This is a normal test run, so its
-    /// guard thread reports where it hangs.
+    /// watchdog reports where it hangs.
     async fn run_without_faults(&self, file: &Path) -> io::Result<LevelOutcome> {
         fs::write(file, "")?;
         let ended = self

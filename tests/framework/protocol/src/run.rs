@@ -174,7 +174,7 @@ pub enum RunMessage {
     Begin(String),
     /// A section passed.
     Passed(Section),
-    /// A heartbeat from the run's guard (its watchdog thread), which has found no problem so far.
+    /// A heartbeat from the run's watchdog thread, which has found no problem so far.
     /// The first one is sent just before the code under test starts.
     Alive,
     /// The run is using the CPU without making progress, so it may turn out to hang.

@@ -63,10 +63,10 @@ const NO_BACKTRACE_NOTE: &str = "only on Linux can this report show the line tha
 /// The kind of a failure that the watchdog has found, its message, and its source lines.
 type Finding = (FailureKind, String, StallReport);
 
-/// Starts the guard, a watchdog thread that ends the run when it stops making progress or exceeds
-/// its time limit.
+/// Starts the watchdog, a thread that ends the run when it stops making progress or exceeds its
+/// time limit.
 ///
-/// If the run has no limit, no guard is started, because the run may be paused in a debugger.
+/// If the run has no limit, no watchdog is started, because the run may be paused in a debugger.
 ///
 /// # Errors
 /// Fails if the thread cannot be started, or if no file descriptors are left.
@@ -76,7 +76,7 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
     };
     let sim = sim.clone();
     let (runtime, pipes) = (Handle::current(), OutputPipes::new()?);
-    let guard = move || {
+    let watch = move || {
         // The run's clock is only visible from inside its runtime.
         let _inside = runtime.enter();
         let found = match sim.clock() {
@@ -93,8 +93,8 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
         std::process::exit(0);
     };
     std::thread::Builder::new()
-        .name("guard".into())
-        .spawn(|| clock::with_real_time(guard))
+        .name("watchdog".into())
+        .spawn(|| clock::with_real_time(watch))
         .map(drop)
 }
 

@@ -1,5 +1,5 @@
 //! Decides from samples of a run's clocks whether it is stuck or too slow. This module does no I/O.
-//! The guard takes the samples.
+//! The watchdog takes the samples.
 
 use std::time::Duration;
 

@@ -51,7 +51,7 @@ const STORM_EVENT_TARGET: &str = "labrpc::storm";
 /// The target of labrpc's event for a call with a deadline. Only the report of a failure uses it.
 const DEADLINE_EVENT_TARGET: &str = "labrpc::deadline";
 
-/// The number of events so far. The guard treats new events as progress.
+/// The number of events so far. The watchdog treats new events as progress.
 static EVENTS: AtomicU64 = AtomicU64::new(0);
 
 /// Whether the solution's own events report its servers' state.

@@ -1,8 +1,10 @@
 //! Locates the line at which a run ends without a result: by a stack overflow, by `exit` or `abort`,
 //! or because it uses too much memory. The parent process then says which of these has happened.
 //!
-//! The guard calls this module while the dying thread is held. That thread may have any lock, so
-//! the report contains nothing but its stack.
+//! A thread that is about to end the process is paused, or *held*, by `system::dying`. The watchdog
+//! notices that in [`check`], reports the thread's backtrace, and lets it continue. The report
+//! omits the state of the servers and tasks, because reading it could need a lock that the paused
+//! thread owns.
 
 use protocol::{FaultSelection, RunMessage, RunSpec, SuddenEnd};
 
@@ -25,7 +27,7 @@ pub(crate) fn prepare(spec: &RunSpec) {
         return;
     }
     match spec.play {
-        // A search has no guard, so the kernel enforces its limit.
+        // A search has no watchdog, so the kernel enforces its limit.
         FaultSelection::Search(_) => memory::limit_allocations(RunSpec::MEMORY_BYTES_MAX),
         _ => dying::install(),
     }

@@ -84,7 +84,8 @@ fn a_server_of_lab_4_survives_a_refused_query() {
     });
 }
 
-/// In the log, such a shard would stop every server of the group, even after a restart.
+/// A group that receives a shard which it cannot decode must ask another server for it. If it put
+/// those bytes into its Raft log, all its servers would fail to apply them, even after a restart.
 #[test]
 fn an_undecodable_shard_is_fetched_from_the_next_server() {
     assert_no_panic(async {

@@ -1,10 +1,10 @@
-//! Holds a thread that is about to end the process, so that the guard can take its backtrace.
+//! Holds a thread that is about to end the process, so that the watchdog can take its backtrace.
 //!
 //! A stack overflow and an abort arrive as signals, and `exit` calls a registered function. Each
 //! handler waits until [`release`] is called, and then lets the process end as it would have.
 //!
 //! A stack often overflows inside the allocator, whose lock the thread then holds. So the signal
-//! handler only publishes the thread's registers. The guard then unwinds that stack from its own
+//! handler only publishes the thread's registers. The watchdog then unwinds that stack from its own
 //! thread, which has its own part of the heap.
 
 use std::{
@@ -18,10 +18,10 @@ pub(crate) use handlers::{abort_other_threads, held_thread_backtrace, install};
 
 /// The interval at which a held thread checks whether it may go on.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
-/// A held thread goes on after this many checks, because the guard may need one of its locks.
+/// A held thread goes on after this many checks, because the watchdog may need one of its locks.
 const POLLS_MAX: u32 = 10_000;
 
-/// Whether a thread that ends the process has to wait for the guard.
+/// Whether a thread that ends the process has to wait for the watchdog.
 static IS_ARMED: AtomicBool = AtomicBool::new(false);
 static IS_THREAD_HELD: AtomicBool = AtomicBool::new(false);
 
@@ -73,13 +73,13 @@ mod handlers {
     };
 
     const FATAL_SIGNALS: [c_int; 2] = [libc::SIGSEGV, libc::SIGABRT];
-    /// The signal that the guard sends to itself. It is one that processes ignore by default.
+    /// The signal that the watchdog sends to itself. It is one that processes ignore by default.
     const UNWIND_SIGNAL: c_int = libc::SIGWINCH;
 
     /// The earlier actions for [`FATAL_SIGNALS`]. That of the standard library reports an overflow.
     static EARLIER_ACTIONS: OnceLock<[Option<libc::sigaction>; 2]> = OnceLock::new();
-    /// The ID of the thread that is taking a backtrace, and so must not be held.
-    static GUARD: AtomicI32 = AtomicI32::new(0);
+    /// The ID of the watchdog's thread once it takes a backtrace. That thread must not be held.
+    static WATCHDOG: AtomicI32 = AtomicI32::new(0);
     /// The registers of the first thread that has received a fatal signal.
     static CONTEXT: AtomicPtr<libc::ucontext_t> = AtomicPtr::new(ptr::null_mut());
     static HAS_OVERFLOWED: AtomicBool = AtomicBool::new(false);
@@ -102,7 +102,8 @@ mod handlers {
         let this = unsafe { libc::gettid() };
         for thread in memory::threads_by_memory_touched().into_iter().filter(|id| *id != this) {
             signal_thread(thread, libc::SIGABRT);
-            // Let the first thread arrive first, because only its registers are kept.
+            // Only the first thread to enter the signal handler gets a backtrace. So signal the
+            // other threads only after the one with the most memory has entered it.
             (0..POLLS_MAX).take_while(|_| !is_thread_held()).for_each(|_| sleep(POLL_INTERVAL));
         }
     }
@@ -111,7 +112,7 @@ mod handlers {
     /// of memory, the process ends at once.
     pub(crate) fn held_thread_backtrace() -> Option<FinalStack> {
         // SAFETY: the call has no preconditions.
-        GUARD.store(unsafe { libc::gettid() }, Ordering::Release);
+        WATCHDOG.store(unsafe { libc::gettid() }, Ordering::Release);
         if !CONTEXT.load(Ordering::Acquire).is_null() {
             set_signal_handler(UNWIND_SIGNAL, unwind_held_thread, 0)?;
             // SAFETY: the handler runs on this thread before the call returns, so it may allocate.
@@ -130,7 +131,7 @@ mod handlers {
 
     extern "C" fn on_fatal_signal(signal: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
         // SAFETY: the call has no preconditions.
-        if GUARD.load(Ordering::Acquire) != unsafe { libc::gettid() } {
+        if WATCHDOG.load(Ordering::Acquire) != unsafe { libc::gettid() } {
             let (none, order) = (ptr::null_mut(), Ordering::SeqCst);
             if CONTEXT.compare_exchange(none, context.cast(), order, order).is_ok() {
                 HAS_OVERFLOWED.store(signal == libc::SIGSEGV, Ordering::Release);

@@ -5,7 +5,7 @@
 //! memory, so it must not happen while the thread is inside the allocator and may hold its locks.
 //! The handler therefore captures only if the thread was interrupted in this program's own code,
 //! which excludes the allocator, or was asleep in a system call. If the handler gets stuck anyway,
-//! the guard continues without a backtrace.
+//! the watchdog continues without a backtrace.
 
 use std::backtrace::Backtrace;
 
