@@ -428,8 +428,9 @@ causes! {
         "When a group refuses a step or is silent, the controller must find out whether the \
          change has been completed, and return if so.";
     first_group_serves_nothing(gid), Waiting =>
-        "no shard has moved, but group {gid} serves no call",
-        "The first group must serve all shards from its start.";
+        "no shard has moved and the leader of group {gid} replies, but the clerk keeps asking",
+        "If that reply is a refusal, the first group must serve all shards from its start. \
+         Otherwise the clerk must return the result.";
     published_before_install(shard, gid), Waiting =>
         "the published configuration gives shard {shard} to group {gid}, but that group has \
          committed no install of this key",

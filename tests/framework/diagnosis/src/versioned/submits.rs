@@ -4,7 +4,7 @@ use protocol::Symptom;
 use trace::{EventKind, Operation, Outcome};
 
 use crate::{
-    Diagnosis,
+    Diagnosis, Moment,
     calls::Call,
     causes::{self, Cause},
     contents::Entry,
@@ -142,21 +142,22 @@ impl Evidence<'_> {
             return None;
         }
         // Entries are not matched with calls, so a call has an entry only if all of them have one.
-        let is_waiting = |other: &&Call<'_>| {
-            other.submitting_server() == Some(server) && !other.has_returned_before(self.end.event)
+        // That includes the calls that have returned since, and those that Raft may have refused.
+        let calls_since = |at: Moment| {
+            let calls = self.calls.iter().filter(|other| other.submitting_server() == Some(server));
+            calls.filter(move |other| !other.has_returned_before(at.event))
         };
-        let (calls, entries) =
-            (self.calls.iter().filter(is_waiting).count(), self.entries_after(call).count());
+        let first = calls_since(call.at).next()?;
+        let (calls, entries) = (calls_since(first.at).count(), self.entries_after(first).count());
         if entries < calls {
             if self.contents.log(server).is_some() {
-                let text = format!(
-                    "{calls} of the calls to {server} wait, but it has sent entries for at most {entries}"
-                );
+                let text =
+                    format!("{server} has sent entries for at most {entries} of {calls} calls");
                 findings.add_line(self.end, text);
             }
             return None;
         }
-        if self.entries_after(call).all(|entry| entry.committed.is_some()) {
+        if self.entries_after(first).all(|entry| entry.committed.is_some()) {
             return Some(causes::result_not_delivered(server));
         }
         findings

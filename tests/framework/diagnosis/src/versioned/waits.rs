@@ -129,7 +129,15 @@ impl Evidence<'_> {
             findings.lines.extend(self.leader_line(last.to));
             return Some(causes::caller_asks_one_server(format!("the {who}"), last.to, leader?));
         }
-        self.diagnose_refused_shard(call, answered.filter(|_| !call.is_change())?.to, findings)
+        let refusal = answered.filter(|one| !call.is_change() && !self.has_value(one, call.key))?;
+        self.diagnose_refused_shard(call, refusal.to, findings)
+    }
+
+    /// Returns whether an attempt's reply shows a value that was written to `key`. Such a reply is
+    /// not a refusal.
+    fn has_value(&self, attempt: &Attempt<'_>, key: &str) -> bool {
+        let mut writes = self.calls.iter().filter(|call| call.key == key && !call.value.is_empty());
+        writes.any(|write| attempt.reply.contains(&format!("\"{}\"", write.value)))
     }
 
     /// Returns whether a configuration that was current before the time `since` has made the call's

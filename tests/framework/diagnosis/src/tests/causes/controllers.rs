@@ -163,6 +163,10 @@ fn refused_shards() -> Runs {
     let unmoved = |mut run: TraceBuilder| {
         run.add_leader_log_state(OLD_OWNER, 1, 0, (0, 0)).end_with_refused_get(OLD_OWNER)
     };
+    // The clerk ignores the new owner's correct reply.
+    let mut served = frozen_run();
+    served.install(&first_copy()).publish().begin_get().wait();
+    served.add_local_attempt(NEW_OWNER, Some("Found(\"first\", 1)"));
     vec![
         ("installed_shard_not_served", run(|run| run.send_entry(NEW_OWNER, &first_copy(), true))),
         (NO_CAUSE, run(|run| run.send_entry(NEW_OWNER, &first_copy(), false))),
@@ -171,6 +175,7 @@ fn refused_shards() -> Runs {
         (NO_CAUSE, run(|run| run)),
         ("first_group_serves_nothing", unmoved(sharded_run())),
         (NO_CAUSE, unmoved(sharded_run().put(OLD_OWNER, "first", 0).clone())),
+        (NO_CAUSE, served.fail(Symptom::Waiting)),
     ]
 }
 

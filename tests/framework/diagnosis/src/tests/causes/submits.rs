@@ -66,11 +66,17 @@ fn stuck_submits() -> Runs {
     let deposed = || replaced_run().exchange(SUCCESSOR, SERVER, "true").clone();
     // This call never reaches Raft, as in a deadlock of the tasks in front of it.
     let unsent = Operation::Submit { server: SERVER, in_minority: false };
+    // Raft has refused the first call, and the entry belongs to the second.
+    let mut overtaken = submitting_run(false);
+    overtaken.begin("caller 1", &unsent).send_entry(SERVER, b"Inc", true);
+    overtaken.finish("caller 1", Number(1));
     vec![
         ("result_not_delivered", end(&mut committed())),
         (NO_CAUSE, end(committed().begin("caller 1", &unsent))),
         ("submit_outlives_term", end(&mut deposed())),
         (NO_CAUSE, end(deposed().begin("caller 1", &unsent))),
         (NO_CAUSE, end(&mut replaced_run())),
+        (NO_CAUSE, end(&mut overtaken.clone())),
+        ("result_not_delivered", end(overtaken.send_entry(SERVER, b"Inc", true))),
     ]
 }
