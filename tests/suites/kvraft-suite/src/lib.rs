@@ -20,7 +20,7 @@ pub use generic::Generic;
 pub use generic::GenericTest;
 #[doc(hidden)]
 pub use kvraft_tests::element;
-pub use kvraft_tests::{ELECTION_TIMEOUT, check_appends, text_to_append};
+pub use kvraft_tests::{ELECTION_TIMEOUT, Settings, check_appends, text_to_append};
 pub use solution::LinkedSolution;
 
 use kvraft::KvServer;

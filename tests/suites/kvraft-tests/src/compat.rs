@@ -1,9 +1,10 @@
 //! The names of earlier releases. They keep working, but new code does not use them.
 
 use clients::OperationLog;
-use simulator::Sim;
+use labrpc::Latency;
+use simulator::{Reliability, Sim};
 
-use crate::{Client, Harness, KvSolution, Solution};
+use crate::{Client, Harness, KvSolution, Settings, Solution};
 
 #[doc(hidden)]
 pub use crate::text_to_append as element;
@@ -35,19 +36,54 @@ impl<S: KvSolution> Client<S> {
 
 #[doc(hidden)]
 impl<S: Solution> Harness<S> {
+    #[deprecated(note = "use `new`")]
+    pub fn make(
+        sim: &Sim,
+        servers: usize,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
+        Self::new(
+            sim,
+            settings(servers, unreliable, raft_state_bytes_max).with_real_clock_latency(),
+        )
+    }
+
+    #[deprecated(note = "use `new`")]
+    pub fn make_for_single_client(
+        sim: &Sim,
+        servers: usize,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
+        let settings = settings(servers, unreliable, raft_state_bytes_max);
+        Self::new(sim, settings.with_latency(Latency::Quick).with_real_clock_latency())
+    }
+
+    #[deprecated(note = "use `new`")]
+    pub fn make_fast(
+        sim: &Sim,
+        servers: usize,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
+        Self::new(sim, settings(servers, unreliable, raft_state_bytes_max))
+    }
+
     #[deprecated(note = "use `cancel_planned_crashes`")]
     pub fn crash_no_more(&self) {
         self.cancel_planned_crashes();
     }
 
-    #[deprecated(note = "use `make_for_single_client`")]
+    #[deprecated(note = "use `new`")]
     pub fn make_for_one(
         sim: &Sim,
         servers: usize,
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
-        Self::make_for_single_client(sim, servers, unreliable, raft_state_bytes_max)
+        let settings = settings(servers, unreliable, raft_state_bytes_max);
+        Self::new(sim, settings.with_latency(Latency::Quick).with_real_clock_latency())
     }
 
     #[deprecated(note = "use `skip_unless_status_is_reported`")]
@@ -111,4 +147,10 @@ impl<S: Solution> Harness<S> {
     pub fn check_sizes(&self) {
         self.check_log_and_snapshot_sizes();
     }
+}
+
+/// Converts the arguments of the old constructors.
+fn settings(servers: usize, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Settings {
+    let reliability = if unreliable { Reliability::Unreliable } else { Reliability::Reliable };
+    Settings::new(servers, reliability).with_maxraftstate(raft_state_bytes_max)
 }

@@ -26,6 +26,7 @@ pub use compat::*;
 pub use harness::{
     client::{Client, check_appends, text_to_append},
     config::Harness,
+    settings::Settings,
     solution::{Adapter, Clerk, KvSolution, RegisteredSolution, Solution, register},
 };
 pub use official::generic::{ELECTION_TIMEOUT, GenericTest, RECOVERY_TIMEOUT};

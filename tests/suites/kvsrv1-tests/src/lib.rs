@@ -28,9 +28,10 @@ pub use harness::{
     events::{trace_call, trace_configuration},
     memory::CountingAllocator,
     solution::{Adapter, Lock, RegisteredSolution, Solution, register},
-    tester::{Reliability, SERVER_NAME, Tester, TesterOf},
+    tester::{SERVER_NAME, Tester, TesterOf},
     workload::{PutCounts, numbered_keys, spawn_concurrent_writers},
 };
+pub use simulator::Reliability;
 
 /// Returns the tests of Lab 2, in the course's order. They run on the [`RegisteredSolution`].
 pub fn cases() -> Vec<simulator::Case> {

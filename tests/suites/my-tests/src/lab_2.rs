@@ -1,8 +1,12 @@
 //! Example tests for Raft: one with a deposed leader, and one with random crashes and
 //! disconnections.
 
-use raft_suite::{Config, ELECTION_TIMEOUT, Submitters, Value};
-use simulator::{Case, Sim, cases};
+use raft_suite::{Config, ELECTION_TIMEOUT, Settings, Submitters, Value};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, cases,
+};
 
 pub(crate) const CASES: &[Case] = cases! {
     "2B" Extra "TestMine2B" mine_2b "Test (2B): a deposed leader's commands are never delivered";
@@ -14,8 +18,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// the test checks every index on every server.
 async fn mine_2b(sim: Sim) {
     let servers = 5;
-    // Five servers, a reliable network, no snapshots.
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     // Submit one command and wait until all five servers deliver it, retrying if necessary.
     cfg.one(1, servers, true).await;
     let old = cfg.check_one_leader().await;
@@ -49,7 +52,8 @@ async fn mine_2b(sim: Sim) {
 /// repaired, all servers must have every value that the clients saw committed.
 async fn mine_2d(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, false, true).begin_with_test_title();
+    let settings = Settings::new(servers, Unreliable).with_snapshots();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let submitters = Submitters::start(&cfg, 3);
     cfg.random_faults(15).await;
     cfg.heal();

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use kvraft_suite::{Config, check_appends, text_to_append};
-use simulator::{Case, Sim, cases};
+use kvraft_suite::{Config, Settings, check_appends, text_to_append};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestMine3A" mine_3a "Test: a clerk is cut off in the middle of a call (3A)";
@@ -13,7 +13,8 @@ pub(crate) const CASES: &[Case] = cases! {
 /// Method: during each of twenty appends, the clerk is cut off from all servers while the request
 /// or the reply is in flight.
 async fn mine_3a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
+    let settings = Settings::new(3, Reliable).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut reader = cfg.make_client(&cfg.all_server_ids());
     reader.put("k", "").await;
     let mut writer = cfg.make_client(&cfg.all_server_ids());

@@ -6,12 +6,12 @@ use std::{
 };
 
 use kvraft::{Clerk, StateMachine};
-use kvraft_suite::{ELECTION_TIMEOUT, Harness, interface::Server};
+use kvraft_suite::{ELECTION_TIMEOUT, Harness, Settings, interface::Server};
 use labgob::{DecodeError, Decoder};
 use linearizability::Model;
 use raft::{Persister, Raft, RaftEnd, ServerId};
 use serde::{Deserialize, Serialize};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Unreliable, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3B" Extra "TestMine3B" mine_3b "Test: tickets, with partitions and restarts (3B)";
@@ -102,7 +102,8 @@ impl Model for TicketsModel {
 /// Method: five clients take twenty numbers each while the servers are partitioned at random.
 /// Finally all servers crash and restart from their snapshots.
 async fn mine_3b(sim: Sim) {
-    let cfg = Harness::<TicketServer>::make(&sim, 5, true, Some(1000)).begin_with_test_title();
+    let settings = Settings::new(5, Unreliable).with_maxraftstate(1000).with_real_clock_latency();
+    let cfg = Harness::<TicketServer>::new(&sim, settings).begin_with_test_title();
     let log = cfg.operation_log().with_model(TicketsModel);
     let take = |me: usize, count: usize| {
         let (cfg, log) = (cfg.clone(), log.clone());

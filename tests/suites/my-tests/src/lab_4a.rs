@@ -1,7 +1,9 @@
 //! Lab 4A: leaders that crash.
 
-use shardctrler_suite::{Config, check_groups_and_balance, group_with_gid_prefixed_servers};
-use simulator::{Case, Sim, cases};
+use shardctrler_suite::{
+    Config, Settings, check_groups_and_balance, group_with_gid_prefixed_servers,
+};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
     "4A" Extra "TestMine4A" mine_4a "Test: every configuration change survives a crash of the leader";
@@ -11,7 +13,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// Method: the leader crashes after every Join, and the others are queried. Finally the servers are
 /// compared.
 async fn mine_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     let mut groups = Vec::new();
     for gid in 1..=6 {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use shardkv_suite::{AppenderSettings, Config, join_first_group_and_put_ten_keys};
-use simulator::{Case, Sim, cases};
+use shardkv_suite::{AppenderSettings, Config, Settings, join_first_group_and_put_ten_keys};
+use simulator::{Case, Reliability::Unreliable, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
     "4B" Extra "TestMine4B" mine_4b "Test: shards move through six groups";
@@ -17,7 +17,8 @@ const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(10);
 /// Method: six groups take over from each other in turn on a lossy network, while one client per
 /// key appends. One more client sends a Get while it is cut off.
 async fn mine_4b(sim: Sim) {
-    let cfg = Config::with_groups(&sim, 6, true, Some(1000)).begin_with_test_title();
+    let settings = Settings::new(Unreliable).with_groups(6).with_maxraftstate(1000);
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let (mut client, values) = join_first_group_and_put_ten_keys(&cfg).await;
     let mut isolated = cfg.make_client();
     values.verify_key(&mut isolated, 0).await;

@@ -5,10 +5,11 @@ use std::sync::MutexGuard;
 use bytes::Bytes;
 use labrpc::Network;
 use raft_storage::{Index, Term};
-use simulator::Sim;
+use simulator::{Reliability, Sim};
 
 use crate::{
-    DeliveredCommands, Harness, ServiceTiming, ServiceTimingByServer, Solution, Submitters, Value,
+    DeliveredCommands, Harness, ServiceTiming, ServiceTimingByServer, Settings, Solution,
+    Submitters, Value,
 };
 
 #[doc(hidden)]
@@ -28,6 +29,32 @@ pub type Paces = ServiceTimingByServer;
 
 #[doc(hidden)]
 impl<S: Solution> Harness<S> {
+    #[deprecated(note = "use `new`")]
+    pub fn make(sim: &Sim, servers: usize, reliable: bool, snapshots: bool) -> Self {
+        Self::new(sim, settings(servers, reliable, snapshots))
+    }
+
+    #[deprecated(note = "use `new_on_network`")]
+    pub fn make_on_network(
+        sim: &Sim,
+        net: Network,
+        servers: usize,
+        reliable: bool,
+        snapshots: bool,
+    ) -> Self {
+        Self::new_on_network(sim, net, settings(servers, reliable, snapshots))
+    }
+
+    #[deprecated(note = "use `new`")]
+    pub fn make_with_service_timing(
+        sim: &Sim,
+        servers: usize,
+        reliable: bool,
+        pace: ServiceTimingByServer,
+    ) -> Self {
+        Self::new(sim, settings(servers, reliable, false).with_service_timing(pace))
+    }
+
     #[deprecated(note = "use `random_faults`")]
     pub async fn accidents(&self, rounds: usize) {
         self.random_faults(rounds).await;
@@ -38,9 +65,9 @@ impl<S: Solution> Harness<S> {
         self.random_faults(rounds).await;
     }
 
-    #[deprecated(note = "use `make_with_service_timing`")]
+    #[deprecated(note = "use `new`")]
     pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: ServiceTimingByServer) -> Self {
-        Self::make_with_service_timing(sim, servers, reliable, pace)
+        Self::new(sim, settings(servers, reliable, false).with_service_timing(pace))
     }
 
     #[track_caller]
@@ -54,9 +81,9 @@ impl<S: Solution> Harness<S> {
         self.cancel_planned_crashes();
     }
 
-    #[deprecated(note = "use `make_on_network`")]
+    #[deprecated(note = "use `new_on_network`")]
     pub fn on(sim: &Sim, net: Network, servers: usize, reliable: bool, snapshots: bool) -> Self {
-        Self::make_on_network(sim, net, servers, reliable, snapshots)
+        Self::new_on_network(sim, net, settings(servers, reliable, snapshots))
     }
 
     #[deprecated(note = "use `set_one_way_link_enabled`")]
@@ -188,4 +215,11 @@ impl DeliveredCommands {
     ) -> Result<(), String> {
         self.record_snapshot(server, index, term, bytes)
     }
+}
+
+/// Converts the arguments of the old constructors. Unlike the other labs, Raft takes `reliable`.
+fn settings(servers: usize, reliable: bool, snapshots: bool) -> Settings {
+    let reliability = if reliable { Reliability::Reliable } else { Reliability::Unreliable };
+    let settings = Settings::new(servers, reliability);
+    if snapshots { settings.with_snapshots() } else { settings }
 }

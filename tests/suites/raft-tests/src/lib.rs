@@ -30,6 +30,7 @@ pub use harness::{
     churn::Submitters,
     config::{ELECTION_TIMEOUT, Harness},
     logs::{DeliveredCommands, Value},
+    settings::Settings,
     solution::{RaftHandle, RaftServer, Solution},
     waits::ELECTION_TIME_LIMIT,
 };

@@ -17,7 +17,7 @@ mod solution;
 pub use self::check_groups_and_balance as check;
 #[doc(hidden)]
 pub use shardctrler_tests::numbered;
-pub use shardctrler_tests::{Groups, group, group_with_gid_prefixed_servers};
+pub use shardctrler_tests::{Groups, Settings, group, group_with_gid_prefixed_servers};
 pub use solution::LinkedSolution;
 
 use cluster::Cluster;

@@ -1,6 +1,8 @@
 //! The names of earlier releases. They keep working, but new code does not use them.
 
-use crate::{Client, Harness, Solution, harness::common::ConfigNum};
+use simulator::{Reliability, Sim};
+
+use crate::{Client, Harness, Settings, Solution, harness::common::ConfigNum};
 
 #[doc(hidden)]
 pub use crate::group_with_gid_prefixed_servers as numbered;
@@ -21,6 +23,12 @@ impl<S: Solution> Client<S> {
 
 #[doc(hidden)]
 impl<S: Solution> Harness<S> {
+    #[deprecated(note = "use `new`")]
+    pub fn make(sim: &Sim, servers: usize, unreliable: bool) -> Self {
+        let reliability = if unreliable { Reliability::Unreliable } else { Reliability::Reliable };
+        Self::new(sim, Settings::new(servers, reliability))
+    }
+
     #[deprecated(note = "use `check_config_history`")]
     pub async fn same_history(&self, newest: ConfigNum) {
         self.check_config_history(newest).await;

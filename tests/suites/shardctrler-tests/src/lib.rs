@@ -26,6 +26,7 @@ pub use harness::{
     client::{Client, Groups, group, group_with_gid_prefixed_servers},
     common,
     config::{Harness, start_server},
+    settings::Settings,
     solution::{Adapter, Answer, Clerk, RegisteredSolution, RunningServers, Solution, register},
 };
 

@@ -16,7 +16,7 @@ mod solution;
 mod views;
 
 pub use shardkv_tests::{
-    AppenderSettings, Appenders, ExpectedValues, RandomOpClients, SERVERS_PER_GROUP,
+    AppenderSettings, Appenders, ExpectedValues, RandomOpClients, SERVERS_PER_GROUP, Settings,
     join_first_group_and_put_ten_keys,
 };
 #[doc(hidden)]

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use clients::OperationLog;
 use shardctrler_tests::common::Gid;
-use simulator::Sim;
+use simulator::{Reliability, Sim};
 
 use crate::{
     AppenderSettings, Appenders, Client, ConfigurationOf, ExpectedValues, Group, Harness,
-    RandomOpClients, Script, Solution,
+    RandomOpClients, Script, Settings, Solution,
 };
 
 #[doc(hidden)]
@@ -78,6 +78,30 @@ impl ExpectedValues {
 
 #[doc(hidden)]
 impl<S: Solution> Harness<S> {
+    #[deprecated(note = "use `new`")]
+    pub fn make(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Self {
+        Self::new(sim, settings(unreliable, raft_state_bytes_max).with_real_clock_latency())
+    }
+
+    #[deprecated(note = "use `new`")]
+    pub fn make_without_real_clock_latency(
+        sim: &Sim,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
+        Self::new(sim, settings(unreliable, raft_state_bytes_max))
+    }
+
+    #[deprecated(note = "use `new`")]
+    pub fn with_groups(
+        sim: &Sim,
+        groups: usize,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
+        Self::new(sim, settings(unreliable, raft_state_bytes_max).with_groups(groups))
+    }
+
     #[deprecated(note = "use `random_number_for_faults`")]
     pub fn random_fault(&self, most: u64) -> u64 {
         self.random_number_for_faults(most)
@@ -89,9 +113,9 @@ impl<S: Solution> Harness<S> {
         self.begin_with_test_title()
     }
 
-    #[deprecated(note = "use `make_without_real_clock_latency`")]
+    #[deprecated(note = "use `new`")]
     pub fn make_fast(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Self {
-        Self::make_without_real_clock_latency(sim, unreliable, raft_state_bytes_max)
+        Self::new(sim, settings(unreliable, raft_state_bytes_max))
     }
 
     #[deprecated(note = "use `operation_log`")]
@@ -173,8 +197,33 @@ impl<S: Solution> Group<S> {
 
 #[doc(hidden)]
 impl<S: Solution> Script<S> {
+    #[deprecated(note = "use `start_with`")]
+    pub fn start(
+        sim: &Sim,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> (Harness<S>, Self) {
+        Self::start_with(sim, settings(unreliable, raft_state_bytes_max))
+    }
+
+    #[deprecated(note = "use `start_with`")]
+    pub fn with_groups(
+        sim: &Sim,
+        groups: usize,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> (Harness<S>, Self) {
+        Self::start_with(sim, settings(unreliable, raft_state_bytes_max).with_groups(groups))
+    }
+
     #[deprecated(note = "use `add_configuration`")]
     pub fn next(&self, cfg: &Harness<S>, shards: &str) -> ConfigurationOf<S> {
         self.add_configuration(cfg, shards)
     }
+}
+
+/// Converts the arguments of the old constructors.
+fn settings(unreliable: bool, raft_state_bytes_max: Option<usize>) -> Settings {
+    let reliability = if unreliable { Reliability::Unreliable } else { Reliability::Reliable };
+    Settings::new(reliability).with_maxraftstate(raft_state_bytes_max)
 }

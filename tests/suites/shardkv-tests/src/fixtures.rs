@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Reliability::Reliable, Sim, Symptom, cases};
 use tokio::time::timeout;
 
 use crate::{
+    Settings,
     harness::{config::Config, script::ScriptedController},
     join_first_group_and_put_ten_keys,
 };
@@ -20,7 +21,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// majority just when its shards must move to the other group, so it never commits the handover.
 async fn shard_transfer_never_finishes(sim: Sim) {
     const GET_TIMEOUT: Duration = Duration::from_secs(3);
-    let (cfg, script) = ScriptedController::with_groups(&sim, 2, false, None);
+    let settings = Settings::new(Reliable).with_groups(2);
+    let (cfg, script) = ScriptedController::start_with(&sim, settings);
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
@@ -40,7 +42,8 @@ async fn shard_transfer_never_finishes(sim: Sim) {
 /// Checks that starting a running server crashes and restarts it, as in Lab 2. A whole group is
 /// restarted twice, and no data may be lost.
 async fn starting_a_running_server_restarts_it(sim: Sim) {
-    let cfg = Config::make(&sim, false, None).begin_with_test_title();
+    let settings = Settings::new(Reliable).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let (mut client, values) = join_first_group_and_put_ten_keys(&cfg).await;
     for _ in 0..2 {
         cfg.start_group(0);

@@ -30,6 +30,7 @@ pub use harness::{
     group::{Group, SERVERS_PER_GROUP},
     random_ops::RandomOpClients,
     script::Script,
+    settings::Settings,
     solution::{
         Adapter, Clerk, ConfigurationLookup, ConfigurationOf, MakeEnd, Place, RegisteredSolution,
         Solution, register,

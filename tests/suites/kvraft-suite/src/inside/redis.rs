@@ -12,14 +12,14 @@ use std::{
 
 use kvraft::real_server::{KvFrontEnd, KvStore};
 use linearizability::kv::{Input, Op};
-use simulator::{Case, Lock, Sim, cases};
+use simulator::{Case, Lock, Reliability::Reliable, Sim, cases};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexStream, duplex},
     task::JoinSet,
     time::{Instant, sleep},
 };
 
-use crate::{Config, text_to_append};
+use crate::{Config, Settings, text_to_append};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestRedisClients3A" redis_3a "Test: Redis clients, servers crash and are cut off (3A)";
@@ -67,7 +67,10 @@ struct RedisFrontEnds {
 /// Lets Redis clients work while servers crash and are cut off, and then checks that the history is
 /// linearizable.
 async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begin_with_test_title();
+    let settings = Settings::new(3, Reliable)
+        .with_maxraftstate(raft_state_bytes_max)
+        .with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let doors = Arc::new(RedisFrontEnds {
         open: Lock::new(cfg.all_server_ids().iter().map(|_| None).collect()),
         cfg: cfg.clone(),

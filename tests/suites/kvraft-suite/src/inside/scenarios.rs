@@ -15,14 +15,14 @@ use kvraft::{
     session::{ExactlyOnce, Request, Seen},
 };
 use kvraft_tests::RECOVERY_TIMEOUT;
-use simulator::Sim;
+use simulator::{Reliability::Reliable, Sim};
 use tokio::time::timeout;
 
 use super::{
     quiet::{cut_off_leader, wait_for_raft_status},
     waiting::check_reply_is_not_leader,
 };
-use crate::{Client, Config};
+use crate::{Client, Config, Settings};
 
 /// How long a group may take to elect a leader and carry a request out.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Error: duplicates are detected in the handler, or requests are not identified by client and
 /// serial number.
 pub(super) async fn duplicate_in_flight(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("k", "").await;
     let mut client = Identity::new();
@@ -105,7 +105,8 @@ async fn submit_request_twice_to_one_leader(cfg: &Config, request: Request<Comma
 /// copy goes to a state machine that has the data but no session table.
 /// Error: the session table is not in the snapshot, or an old serial number counts as new.
 pub(super) async fn duplicates_after_reply_is_discarded(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begin_with_test_title();
+    let settings = Settings::new(3, Reliable).with_maxraftstate(1000);
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     let mut client = Identity::new();
     let (first, second) =

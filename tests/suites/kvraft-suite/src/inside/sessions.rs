@@ -1,8 +1,8 @@
 //! Tests how much memory a server uses to remember its clients.
 
-use simulator::Sim;
+use simulator::{Reliability::Reliable, Sim};
 
-use crate::Config;
+use crate::{Config, Settings};
 
 /// Goal: the size of the session table depends on the number of clients, not of requests.
 /// Method: ten thousand clients make three calls each. Every server keeps at most one small record
@@ -13,7 +13,8 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
     const CONCURRENT_CLIENTS: usize = 500;
     /// The maximum size of one record, which holds a client ID, a serial number and an empty reply.
     const SESSION_BYTES_MAX: usize = 16;
-    let cfg = Config::make(&sim, 3, false, Some(100_000)).begin_with_test_title();
+    let settings = Settings::new(3, Reliable).with_maxraftstate(100_000).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     for _ in 0..CLIENT_COUNT / CONCURRENT_CLIENTS {
         let clients = (0..CONCURRENT_CLIENTS).map(|me| {
             let cfg = cfg.clone();

@@ -8,11 +8,11 @@ use futures::future::join_all;
 use kvraft::{NotLeader, clerk::Identity, kv::Command};
 use kvraft_tests::RECOVERY_TIMEOUT;
 use raft::Term;
-use simulator::Sim;
+use simulator::{Reliability::Reliable, Sim};
 use tokio::{task::JoinHandle, time::timeout};
 
 use super::quiet::{cut_off_leader, wait_for_raft_status};
-use crate::Config;
+use crate::{Config, Settings};
 
 /// How long three servers may take to elect a leader and to agree on one entry, including the time
 /// lost to split votes.
@@ -33,7 +33,7 @@ type SubmitResult = Result<Option<String>, NotLeader>;
 /// real clock) the entry may arrive first, and then only comparing the commands keeps the reply
 /// correct.
 pub(super) async fn different_command_at_index_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..10 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
@@ -57,7 +57,7 @@ pub(super) async fn different_command_at_index_3a(sim: Sim) {
 /// Method: five times, a command is submitted on a leader that has just been cut off. The others
 /// elect a new leader, which gets no commands, and then the partition heals.
 pub(super) async fn deposed_leader_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..5 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
@@ -76,7 +76,7 @@ pub(super) async fn deposed_leader_3a(sim: Sim) {
 /// restart with a third, which cannot win. All three must apply the append, and the handler that
 /// waited on the crashed leader must have been answered.
 pub(super) async fn inherited_entry_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     cfg.skip_unless_status_is_reported();
     for round in 0..3 {

@@ -1,9 +1,9 @@
 //! An extra test of missing keys and empty values. `tests/suites/README.md` uses it as the example
 //! to copy.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.
@@ -16,7 +16,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: an empty value is treated as "no change", or an Append requires its key to exist.
 async fn empty_values_3a(sim: Sim) {
     // Three servers, a network that loses nothing, no snapshots.
-    let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
+    let settings = Settings::new(3, Reliable).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all_server_ids());
     // This test checks a rule of a milestone. A test without a rule omits this line.
     let _judging = sim.judge_rule();

@@ -4,10 +4,13 @@
 use std::{pin::pin, time::Duration};
 
 use clients::Story;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::sleep;
 
-use crate::harness::{client::text_to_append, config::Config};
+use crate::{
+    Settings,
+    harness::{client::text_to_append, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: copies of a request arrive after it was answered (3A)";
@@ -64,7 +67,7 @@ async fn deliver_held_requests(cfg: &Config, story: &Story, server: usize, end: 
 /// Error: duplicates are detected only by comparing with the last request or the last write, or
 /// only Appends are remembered.
 async fn late_requests_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let (mut late, mut other) =
         (cfg.make_client(&cfg.all_server_ids()), cfg.make_client(&cfg.all_server_ids()));
     let story = Story::new(&sim);

@@ -1,9 +1,13 @@
 //! An extra test that preempts a handler's thread while the rest of the group keeps running.
 
 use clients::PreemptedLeader;
-use simulator::{Case, Sim, cases};
+use labrpc::Latency;
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{client::Client, config::Config};
+use crate::{
+    Settings,
+    harness::{client::Client, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestPreemptedHandler3A" preempted_handler_3a "Test: a handler is preempted after Start() (3A)";
@@ -15,7 +19,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the handler registers to wait for the result only after Start() has returned, in a
 /// separate critical section.
 async fn preempted_handler_3a(sim: Sim) {
-    let cfg = Config::make_for_single_client(&sim, 3, false, None).begin_with_test_title();
+    let settings =
+        Settings::new(3, Reliable).with_latency(Latency::Quick).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all_server_ids());
     client.put("k", "first").await;
     let Some(leader) = cfg.leader() else {

@@ -7,10 +7,17 @@ use std::{
 };
 
 use labrpc::Faults;
-use simulator::{Case, Sim, cases};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, cases,
+};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{client::text_to_append, config::Config};
+use crate::{
+    Settings,
+    harness::{client::text_to_append, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.
@@ -95,8 +102,11 @@ const KEY_COUNT: u64 = 5;
 const FAULT_PHASE_DURATION: Duration = Duration::from_secs(20);
 
 async fn run_with_faults(sim: Sim, mix: FaultMix) {
-    let cfg = Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max)
-        .begin_with_test_title();
+    let reliability = if mix.network.is_none() { Unreliable } else { Reliable };
+    let settings = Settings::new(mix.servers, reliability)
+        .with_maxraftstate(mix.raft_state_bytes_max)
+        .with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     cfg.net().faults(mix.network);
     let stop = Arc::new(AtomicBool::new(false));
     let clients: Vec<_> = (0..mix.clients)

@@ -10,15 +10,17 @@ use std::{
 
 use clients::{OperationLog, SectionStartCounters};
 use cluster_core::{Cluster, ServerHandle};
-use labrpc::Latency;
 use linearizability::AnnotationKind;
 use protocol::Section;
 use raft_storage::{Term, persister::Persister, status::Status};
 use rand::{RngExt, rngs::SmallRng};
-use simulator::{Lock, Sim};
+use simulator::{Lock, Reliability, Sim};
 use tokio::runtime::Handle;
 
-use super::solution::{RegisteredSolution, Solution};
+use super::{
+    settings::Settings,
+    solution::{RegisteredSolution, Solution},
+};
 
 /// The harness as the tests of this crate use it. The name is the course's.
 pub(crate) type Config = Harness<RegisteredSolution>;
@@ -53,55 +55,10 @@ struct HarnessState {
 
 impl<S: Solution> Harness<S> {
     /// Starts and connects all servers on a reliable network, and then makes it unreliable if
-    /// requested. Without `raft_state_bytes_max`, the servers take no snapshots.
-    ///
-    /// Lab 3 clients never pause. With a latency of 0 to 6 ms per hop, a client completes about 400
-    /// operations in a five-second iteration, as in the course (see [`Latency::Slow`]). The latency
-    /// applies on both clocks. Without it, a client on the real clock completes fifty thousand
-    /// operations, every Get returns a megabyte, and the history exhausts memory.
-    pub fn make(
-        sim: &Sim,
-        servers: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
-        let net = sim.network_with_latency_on_both_clocks(Latency::Slow);
-        Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
-    }
-
-    /// Like `make`, but for a single client. Each network hop takes at most a millisecond, so the
-    /// client completes as many operations as in the course. Several clients would complete ten
-    /// times as many.
-    pub fn make_for_single_client(
-        sim: &Sim,
-        servers: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
-        let net = sim.network_with_latency_on_both_clocks(Latency::Quick);
-        Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
-    }
-
-    /// Like `make`, but the network adds no latency on the real clock. This is for tests with a
-    /// fixed number of operations.
-    pub fn make_fast(
-        sim: &Sim,
-        servers: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
-        let net = sim.network_with_virtual_latency(Latency::Slow);
-        Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
-    }
-
-    /// Creates the harness on the network `net`, and starts and connects all servers.
-    pub(crate) fn start_on_network(
-        sim: &Sim,
-        net: labrpc::Network,
-        servers: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
+    /// requested.
+    pub fn new(sim: &Sim, settings: Settings) -> Self {
+        let Settings { servers, reliability, raft_state_bytes_max, .. } = settings;
+        let net = (settings.create_network)(sim, settings.latency);
         let cluster = Cluster::on_network(sim, net, servers);
         let shared = Arc::new(HarnessState {
             sim: sim.clone(),
@@ -131,7 +88,7 @@ impl<S: Solution> Harness<S> {
         });
         (0..servers).for_each(|i| config.start_server(i));
         config.connect_all();
-        config.shared.cluster.net.reliable(!unreliable);
+        config.shared.cluster.net.reliable(reliability == Reliability::Reliable);
         config
     }
 
@@ -351,15 +308,25 @@ impl<S: Solution> Harness<S> {
         self.shared.workload.lock().random_range(0..=most)
     }
 
+    /// Returns a uniformly distributed number in `0..bound`, like Go's `rand.Int() % bound`.
+    pub fn random_below(&self, bound: u64) -> u64 {
+        self.random(bound - 1)
+    }
+
     /// Returns true with a probability of `percent` in 100, using the workload's random stream.
     pub fn random_bool_with_percent(&self, percent: u64) -> bool {
-        self.random(99) < percent
+        self.random_below(100) < percent
     }
 
     /// Returns a uniformly distributed number in `0..=most` from the random stream for partitions
     /// and crashes.
     pub fn random_number_for_faults(&self, most: u64) -> u64 {
         self.shared.faults.lock().random_range(0..=most)
+    }
+
+    /// Like `random_below`, but uses the random stream for faults.
+    pub(crate) fn random_below_for_faults(&self, bound: u64) -> u64 {
+        self.random_number_for_faults(bound - 1)
     }
 
     /// Counts one operation for the statistics line.

@@ -11,14 +11,21 @@ use std::{
 };
 
 use clients::OperationLog;
+use labrpc::Latency;
 use protocol::{Clock, FailureKind};
-use simulator::{Sim, Symptom};
+use simulator::{
+    Reliability::{Reliable, Unreliable},
+    Sim, Symptom,
+};
 use tokio::{task::JoinHandle, time::Instant};
 
-use crate::harness::{
-    client::{check_appends, text_to_append},
-    config::{Config, Harness},
-    solution::Solution,
+use crate::{
+    Settings,
+    harness::{
+        client::{check_appends, text_to_append},
+        config::{Config, Harness},
+        solution::Solution,
+    },
 };
 
 /// A server is expected to finish an election within about this time.
@@ -58,7 +65,7 @@ pub struct GenericTest {
 }
 
 impl GenericTest {
-    /// Returns the parameters for a test without faults or snapshots.
+    /// Returns the parameters for a test on a reliable network, without faults or snapshots.
     pub const fn new(clients: usize, servers: usize) -> Self {
         GenericTest {
             clients,
@@ -74,9 +81,15 @@ impl GenericTest {
     /// Runs three iterations of client operations under the configured faults, and then checks the
     /// whole history.
     pub async fn run(self, sim: Sim) {
-        let make = if self.clients == 1 { Config::make_for_single_client } else { Config::make };
-        let cfg = make(&sim, self.servers, self.unreliable, self.raft_state_bytes_max)
-            .begin_with_test_title();
+        let reliability = if self.unreliable { Unreliable } else { Reliable };
+        // With these latencies, a client completes about as many operations as in the course. With
+        // the quick one, several clients would complete ten times as many.
+        let latency = if self.clients == 1 { Latency::Quick } else { Latency::Slow };
+        let settings = Settings::new(self.servers, reliability)
+            .with_maxraftstate(self.raft_state_bytes_max)
+            .with_latency(latency)
+            .with_real_clock_latency();
+        let cfg = Config::new(&sim, settings).begin_with_test_title();
         let log = cfg.operation_log().clone();
         let mut checker = cfg.make_client(&cfg.all_server_ids()).with_operation_log(&log, 0);
         for iteration in 0..3 {
@@ -157,14 +170,14 @@ impl GenericTest {
         }
         while !stop.load(Ordering::Acquire) {
             let key =
-                if self.random_keys { cfg.random(self.clients as u64 - 1) } else { me as u64 }
+                if self.random_keys { cfg.random_below(self.clients as u64) } else { me as u64 }
                     .to_string();
             let value = text_to_append(me, made);
-            if cfg.random_bool_with_percent(50) {
+            if cfg.random_below(1000) < 500 {
                 clerk.append(&key, &value).await;
                 last.push_str(&value);
                 made += 1;
-            } else if self.random_keys && cfg.random_bool_with_percent(10) {
+            } else if self.random_keys && cfg.random_below(1000) < 100 {
                 clerk.put(&key, &value).await;
                 made += 1;
             } else {
@@ -192,10 +205,10 @@ impl<S: Solution> Harness<S> {
             let (one, other): (Vec<usize>, Vec<usize>) = self
                 .all_server_ids()
                 .into_iter()
-                .partition(|_| self.random_number_for_faults(1) == 0);
+                .partition(|_| self.random_below_for_faults(2) == 0);
             self.partition(&one, &other);
             tokio::time::sleep(
-                ELECTION_TIMEOUT + Duration::from_millis(self.random_number_for_faults(199)),
+                ELECTION_TIMEOUT + Duration::from_millis(self.random_below_for_faults(200)),
             )
             .await;
         }
@@ -239,9 +252,10 @@ pub(crate) async fn run_speed_test_with_work(
     work: impl Fn() + Send,
 ) {
     // The latency of the other tests would use up a third of the time that the course allows.
-    let net = sim.create_network();
-    let cfg = Config::start_on_network(&sim, net, SPEED_TEST_SERVERS, false, raft_state_bytes_max)
-        .begin_with_test_title();
+    let settings = Settings::new(SPEED_TEST_SERVERS, Reliable)
+        .with_maxraftstate(raft_state_bytes_max)
+        .with_latency(Latency::Jitter);
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     // This Get returns only when a leader has been elected.
     clerk.inner_clerk().get("x").await;

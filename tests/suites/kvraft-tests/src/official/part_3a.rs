@@ -4,12 +4,19 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, Symptom, cases,
+};
 
 use super::generic::{ELECTION_TIMEOUT, GenericTest, generic, run_speed_test};
-use crate::harness::{
-    client::{check_appends, text_to_append},
-    config::Config,
+use crate::{
+    Settings,
+    harness::{
+        client::{check_appends, text_to_append},
+        config::Config,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -29,9 +36,9 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Official "TestPersistPartitionUnreliableLinearizable3A" persist_partition_unreliable_linearizable_3a "Test: unreliable net, restarts, partitions, random keys, many clients (3A)";
 };
 
-/// The parameters of a generic test with one client and five servers.
+/// The parameters of a generic test with one client and five servers, on a reliable network.
 const ONE_CLIENT_TEST: GenericTest = GenericTest::new(1, 5);
-/// The parameters of a generic test with five clients and five servers.
+/// The parameters of a generic test with five clients and five servers, on a reliable network.
 const MANY_CLIENTS_TEST: GenericTest = GenericTest::new(5, 5);
 
 generic! {
@@ -55,7 +62,7 @@ async fn speed_3a(sim: Sim) {
 /// Goal: every append of several clients to one key takes effect exactly once.
 /// Method: five clients make ten appends each on a lossy network.
 async fn unreliable_one_key_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, true, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Unreliable)).begin_with_test_title();
     let mut checker = cfg.make_client(&cfg.all_server_ids()).with_client_number(5);
     checker.put("k", "").await;
     let clients = (0..5).map(|me| {
@@ -82,7 +89,7 @@ async fn unreliable_one_key_3a(sim: Sim) {
 /// Goal: a majority makes progress. A minority does not, even if it contains the old leader, and
 /// its operations complete once the partition heals.
 async fn one_partition_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None);
+    let cfg = Config::new(&sim, Settings::new(5, Reliable));
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("1", "13").await;
     cfg.begin(sim.title());

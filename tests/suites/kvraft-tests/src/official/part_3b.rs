@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Reliability::Reliable, Sim, Symptom, cases};
 
 use super::generic::{GenericTest, generic, run_speed_test};
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 /// The labs' `maxraftstate` in all tests of this part, in bytes.
 const RAFT_STATE_BYTES_MAX: Option<usize> = Some(1000);
@@ -34,7 +34,8 @@ const MANY_CLIENTS_TEST: GenericTest =
 /// Goal: a server that lags behind a snapshot catches up through it.
 /// Method: server 2 misses fifty entries, and is then needed for a majority.
 async fn snapshot_rpc_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begin_with_test_title();
+    let settings = Settings::new(3, Reliable).with_maxraftstate(RAFT_STATE_BYTES_MAX);
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("a", "A").await;
     clerk.check_value("a", "A").await;
@@ -68,7 +69,8 @@ async fn snapshot_rpc_3b(sim: Sim) {
 /// Goal: neither the log nor the snapshot grows with the number of requests.
 /// Method: one client runs eight hundred operations on one key.
 async fn snapshot_size_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begin_with_test_title();
+    let settings = Settings::new(3, Reliable).with_maxraftstate(RAFT_STATE_BYTES_MAX);
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for _ in 0..200 {
         clerk.put("x", "0").await;

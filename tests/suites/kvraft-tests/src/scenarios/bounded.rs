@@ -1,10 +1,11 @@
 //! Scenarios for `lab explore`, with two clients and one key. They are so short that every possible
 //! fault can be tried. See `scenarios/bounded.rs` in `raft-tests` for how they work.
 
+use labrpc::Latency;
 use linearizability::kv::Op;
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" World "TestWorldClients3A" clients_3a "Test: a short run for `lab explore`, with two clients (3A)";
@@ -28,8 +29,11 @@ async fn snapshots_3b(sim: Sim) {
 /// Lets two clients use one key while faults are allowed, and then checks that the history is
 /// linearizable.
 async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg = Config::make_for_single_client(&sim, SERVERS, false, raft_state_bytes_max)
-        .begin_with_test_title();
+    let settings = Settings::new(SERVERS, Reliable)
+        .with_maxraftstate(raft_state_bytes_max)
+        .with_latency(Latency::Quick)
+        .with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut first =
         cfg.make_client(&cfg.all_server_ids()).with_operation_log(cfg.operation_log(), 2);
     first.put("k", "0").await;

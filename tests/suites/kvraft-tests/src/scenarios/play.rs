@@ -1,10 +1,14 @@
 //! The key/value tests that `lab play` runs. Faults and client requests come only from a schedule.
 
 use clients::play::{Call, PendingCalls};
+use labrpc::Latency;
 use linearizability::kv::Op;
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{client::Client, config::Config};
+use crate::{
+    Settings,
+    harness::{client::Client, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra slow "TestPlay3A" play_3a "Test: an interactive cluster for `lab play` (3A)";
@@ -28,13 +32,11 @@ async fn play_3b(sim: Sim) {
 
 /// Runs the schedule's client calls and faults, and then checks that the history is linearizable.
 async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg = Config::make_for_single_client(
-        &sim,
-        sim.scheduled_server_count().unwrap_or(3),
-        false,
-        raft_state_bytes_max,
-    )
-    .begin_with_test_title();
+    let settings = Settings::new(sim.scheduled_server_count().unwrap_or(3), Reliable)
+        .with_maxraftstate(raft_state_bytes_max)
+        .with_latency(Latency::Quick)
+        .with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
     let unanswered = PendingCalls::new(cfg.operation_log());
     for (number, (_, calls)) in sim.scheduled_calls_by_client().into_iter().enumerate() {

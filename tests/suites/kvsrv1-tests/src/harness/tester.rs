@@ -14,7 +14,7 @@ use labrpc::{Latency, Network};
 use linearizability::versioned::VersionedModel;
 use protocol::Section;
 use rand::{RngExt, distr::Alphabetic, rngs::SmallRng};
-use simulator::{Lock, Sim};
+use simulator::{Lock, Reliability, Sim};
 
 use super::{
     api::Clerk,
@@ -24,15 +24,6 @@ use crate::{Client, Endpoints};
 
 /// The name of the single server of Lab 2, which stores the configurations in Lab 5.
 pub const SERVER_NAME: &str = "server-0-0";
-
-/// Whether the network loses and delays messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reliability {
-    /// Every message arrives.
-    Reliable,
-    /// A tenth of the requests and replies are lost, and requests are delayed by up to 26 ms.
-    Unreliable,
-}
 
 /// The tester as the tests use it.
 pub type Tester = TesterOf<RegisteredSolution>;

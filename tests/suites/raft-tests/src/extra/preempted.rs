@@ -5,9 +5,12 @@
 //! The tests in `../threaded.rs` find such races only by luck, but these find them in every run.
 
 use raft_storage::{Index, Term};
-use simulator::{Case, PreemptedCallOutcome, Preempter, Sim, cases};
+use simulator::{Case, PreemptedCallOutcome, Preempter, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{checks::CommitWaitOutcome, config::Config, logs::Value};
+use crate::{
+    Settings,
+    harness::{checks::CommitWaitOutcome, config::Config, logs::Value},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestPreemptedStart2B" preempted_start_2b "Test (2B): Start() is preempted between two locks";
@@ -24,7 +27,8 @@ const ALL_SERVERS: [usize; 3] = [0, 1, 2];
 /// Error: Start() checks the role or reads the index in one critical section, and appends in the
 /// next.
 async fn preempted_start_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
+    let cfg =
+        Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
         cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.wait_for_leader_among(&ALL_SERVERS).await;
@@ -100,7 +104,8 @@ async fn check_start_preempted_by_election(
 /// Error: it reads them in two critical sections, and so claims to lead a term that another server
 /// led.
 async fn preempted_get_state_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
+    let cfg =
+        Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
         cfg.one(cfg.random_command(), 3, true).await;
         let before = cfg.wait_for_leader_among(&ALL_SERVERS).await;

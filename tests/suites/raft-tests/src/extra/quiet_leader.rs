@@ -1,8 +1,8 @@
 //! An extra test of an idle group.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestQuietLeader2A" idle_leader_keeps_its_role_2a "Test (2A): the leader keeps its role while nothing fails";
@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// another candidate rejects the leader of that term.
 async fn idle_leader_keeps_its_role_2a(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     let all: Vec<usize> = (0..servers).collect();
     cfg.wait_for_leader_among(&all).await;
     // Two servers may have started an election at first. After this pause the later one has won,

@@ -8,14 +8,17 @@
 use std::{panic::Location, time::Duration};
 
 use labrpc::Faults;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::{task::JoinSet, time::Instant};
 
-use crate::harness::{
-    applier::{ServiceTiming, ServiceTimingByServer},
-    checks::try_one,
-    config::Config,
-    logs::Value,
+use crate::{
+    Settings,
+    harness::{
+        applier::{ServiceTiming, ServiceTimingByServer},
+        checks::try_one,
+        config::Config,
+        logs::Value,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -171,11 +174,9 @@ async fn random_faults_with_lagging_servers_2d(sim: Sim) {
 /// Runs a period with faults, in which only safety is checked, and then a fault-free period, in
 /// which all servers must agree.
 async fn run_with_faults(sim: Sim, mix: FaultMix) {
-    let cfg = match mix.pace {
-        Some(pace) => Config::make_with_service_timing(&sim, mix.servers, true, pace),
-        None => Config::make(&sim, mix.servers, true, false),
-    }
-    .begin_with_test_title();
+    let settings = Settings::new(mix.servers, Reliable);
+    let settings = mix.pace.map_or(settings, |pace| settings.with_service_timing(pace));
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.net().long_delays(false);
     cfg.net().faults(Some(mix.network));

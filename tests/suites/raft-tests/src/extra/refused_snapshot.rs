@@ -1,9 +1,12 @@
 //! An extra test in which a follower refuses a snapshot, and the reply reaches the sender only when
 //! the sender leads a later term.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{applier::ServiceTiming, config::Config, script::CATCH_UP_MS};
+use crate::{
+    Settings,
+    harness::{applier::ServiceTiming, config::Config, script::CATCH_UP_MS},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): the refusal of a snapshot arrives in a later term";
@@ -17,12 +20,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the leader assumes that the follower has the snapshot and sends the entries after it,
 /// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
-        interval: u64::MAX,
-        ..ServiceTiming::OFFICIAL
-    })
-    .begin_with_test_title()
-    .without_long_delays();
+    let settings = Settings::new(3, Reliable)
+        .with_service_timing(|_| ServiceTiming { interval: u64::MAX, ..ServiceTiming::OFFICIAL });
+    let cfg = Config::new(&sim, settings).begin_with_test_title().without_long_delays();
     for _ in 0..4 {
         cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;

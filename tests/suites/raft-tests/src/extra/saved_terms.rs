@@ -5,9 +5,9 @@
 //! answers a request in its new term before it crashes.
 
 use raft_storage::Term;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestRefusalSavesTerm2C" refusal_saves_term_2c "Test (2C): the term of a refused AppendEntries survives a crash";
@@ -24,7 +24,8 @@ const REPLY_WAIT_MS: u64 = 100;
 /// leader, which does not match its log, and crashes.
 /// Error: the handler returns early, before it saves.
 async fn refusal_saves_term_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
+    let cfg =
+        Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
         let behind = agree_and_pick_leader_and_follower(&cfg).await.1;
@@ -55,7 +56,8 @@ async fn refusal_saves_term_2c(sim: Sim) {
 /// requests reach it. Then it refuses a late request from its old leader, and crashes.
 /// Error: the code that handles a reply changes the term but does not save it.
 async fn reply_saves_term_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
+    let cfg =
+        Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
         let (old, behind) = agree_and_pick_leader_and_follower(&cfg).await;

@@ -4,12 +4,15 @@
 //! carries the same information.
 
 use raft_storage::{Index, Term};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
-use crate::harness::{
-    config::{Config, ELECTION_TIMEOUT},
-    logs::Value,
+use crate::{
+    Settings,
+    harness::{
+        config::{Config, ELECTION_TIMEOUT},
+        logs::Value,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -27,7 +30,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the term in a reply to AppendEntries is ignored. In other tests, the new leader's
 /// requests hide this bug.
 async fn newer_term_in_append_reply_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     // A leader may wait for a lost heartbeat to fail before it sends the next one.
     cfg.net().long_delays(false);
     for _ in 0..5 {
@@ -67,8 +70,9 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
 /// AppendEntries without checking the term of its request.
 async fn old_acks_2b(sim: Sim) {
     let servers = 5;
-    let cfg =
-        Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable))
+        .begin_with_test_title()
+        .without_long_delays();
     let mut played = 0;
     for are_held in [false, true, false, true] {
         let (first, _) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
@@ -143,8 +147,9 @@ async fn depose_others_until_elected(
 /// Error: the follower truncates its log after the last entry of a request.
 async fn late_append_removes_no_entries_2b(sim: Sim) {
     let servers = 3;
-    let cfg =
-        Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable))
+        .begin_with_test_title()
+        .without_long_delays();
     let mut played = 0;
     for base in [100, 200, 300, 400, 500] {
         cfg.tell_preparing();

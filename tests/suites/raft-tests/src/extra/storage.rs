@@ -1,9 +1,12 @@
 //! Extra tests of stable storage: a server saves before it replies, and keeps no state elsewhere.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
-use crate::harness::config::{Config, ELECTION_TIMEOUT};
+use crate::{
+    Settings,
+    harness::config::{Config, ELECTION_TIMEOUT},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestReplacedEntrySaved2C" replaced_entry_saved_2c "Test (2C): an entry that has replaced another one survives a crash";
@@ -16,8 +19,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: a follower saves only if its log has grown.
 async fn replaced_entry_saved_2c(sim: Sim) {
     let servers = 3;
-    let cfg =
-        Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable))
+        .begin_with_test_title()
+        .without_long_delays();
     let mut played = 0;
     for base in [100, 200, 300, 400, 500] {
         cfg.tell_preparing();
@@ -62,7 +66,7 @@ async fn replaced_entry_saved_2c(sim: Sim) {
 /// the first group restarts.
 /// Error: a `static` holds data that should be saved.
 async fn two_groups_2c(sim: Sim) {
-    let first = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let first = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     first.one(101, 3, true).await;
     let second = Config::make_second_group(&sim, "b", 3);
     second.tell("One group committed the command 101. A second one started with empty persisters.");

@@ -16,10 +16,13 @@ use std::{
 };
 
 use raft_storage::{Index, Term};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::harness::{checks::CommitWaitOutcome, config::Config, logs::Value};
+use crate::{
+    Settings,
+    harness::{checks::CommitWaitOutcome, config::Config, logs::Value},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Threaded on_real_clock "TestThreadedStarts2B" threaded_starts_2b "Test (2B): concurrent Start()s, on threads";
@@ -125,7 +128,7 @@ async fn check_commands_are_at_their_indices(
 /// the state of all servers.
 /// Error: choosing the index and appending to the log do not happen in one critical section.
 async fn threaded_starts_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     for round in 0..3 {
         let questions = start_query_thread(&cfg);
@@ -145,7 +148,7 @@ async fn threaded_starts_2b(sim: Sim) {
 /// Error: a lock is taken twice, locks are taken in different orders, or the code unwraps a value
 /// that a killed server no longer has.
 async fn threaded_crashes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.wait_for_leader_among(&[0, 1, 2]).await;
     for round in 0..6 {
@@ -171,7 +174,8 @@ async fn threaded_crashes_2c(sim: Sim) {
 /// Error: a service that receives a command waits for a lock that Raft holds while it waits for the
 /// service.
 async fn threaded_snapshots_2d(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, true).begin_with_test_title();
+    let settings = Settings::new(3, Reliable).with_snapshots();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     for _ in 0..4 {
         let questions = start_query_thread(&cfg);

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestVotePutsElectionOff2A" granting_vote_resets_election_timer_2a "Test (2A): granting a vote resets the election timer";
@@ -23,7 +23,8 @@ const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// Error: the timer keeps running, so voters compete with the candidate that they have just voted
 /// for.
 async fn granting_vote_resets_election_timer_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
+    let cfg =
+        Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title().without_long_delays();
     let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     let [candidate, voter] = [1, 2].map(|k| (leader + k) % 3);
     (0..3).for_each(|i| cfg.disconnect(i));
@@ -75,7 +76,7 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
 /// Error: every RequestVote resets the timer, so candidates that cannot win hold up the others.
 async fn refused_vote_keeps_election_timer_2a(sim: Sim) {
     const CANDIDATES: usize = 20;
-    let cfg = Config::make(&sim, CANDIDATES + 1, true, false)
+    let cfg = Config::new(&sim, Settings::new(CANDIDATES + 1, Reliable))
         .begin_with_test_title()
         .without_long_delays();
     let (net, voter) = (cfg.net(), CANDIDATES);

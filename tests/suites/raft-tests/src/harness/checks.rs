@@ -44,7 +44,7 @@ impl<S: Solution> Harness<S> {
         async move {
             let _step = config.sim().begin_step_at("waiting for one leader", at);
             for _ in 0..10 {
-                config.sleep_ms(450 + config.random(99)).await;
+                config.sleep_ms(450 + config.random_below(100)).await;
                 if let Some(leader) = config.current_leader(at) {
                     return leader;
                 }

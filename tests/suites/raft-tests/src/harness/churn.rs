@@ -83,7 +83,7 @@ impl<S: Solution> Harness<S> {
     /// Disconnects, crashes and restores servers independently at random, for `rounds` rounds of
     /// 0.7 s each.
     pub async fn random_faults(&self, rounds: usize) {
-        let any = || self.random(self.server_count() as u64 - 1) as usize;
+        let any = || self.random_below(self.server_count() as u64) as usize;
         for _ in 0..rounds {
             if self.chance_per_thousand(200) {
                 self.disconnect(any());

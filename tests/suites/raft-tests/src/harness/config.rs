@@ -15,11 +15,12 @@ use labrpc::Network;
 use protocol::Section;
 use raft_storage::persister::Persister;
 use rand::{RngExt, rngs::SmallRng};
-use simulator::{Lock, Sim};
+use simulator::{Lock, Reliability, Sim};
 
 use super::{
-    applier::{ServiceTiming, ServiceTimingByServer},
+    applier::ServiceTimingByServer,
     logs::{DeliveredCommands, Value},
+    settings::Settings,
     solution::{MakeRaft, RaftHandle, RegisteredSolution, Solution},
 };
 
@@ -66,60 +67,22 @@ struct CountersAtBegin {
 
 impl<S: Solution> Harness<S> {
     /// Creates the network, and starts and connects all servers.
-    pub fn make(sim: &Sim, servers: usize, reliable: bool, snapshots: bool) -> Self {
-        Self::make_on_network(sim, sim.create_network(), servers, reliable, snapshots)
+    pub fn new(sim: &Sim, settings: Settings) -> Self {
+        Self::new_on_network(sim, sim.create_network(), settings)
     }
 
-    /// Like `make`, but on the given network.
-    pub fn make_on_network(
-        sim: &Sim,
-        net: Network,
-        servers: usize,
-        reliable: bool,
-        snapshots: bool,
-    ) -> Self {
-        Self::start_on_network(
-            sim,
-            net,
-            servers,
-            reliable,
-            snapshots.then_some(|_| ServiceTiming::OFFICIAL),
-        )
-    }
-
-    /// Like `make`, but `pace` sets each service's snapshot interval and delays, instead of those
-    /// of the official tests.
-    pub fn make_with_service_timing(
-        sim: &Sim,
-        servers: usize,
-        reliable: bool,
-        pace: ServiceTimingByServer,
-    ) -> Self {
-        Self::start_on_network(sim, sim.create_network(), servers, reliable, Some(pace))
+    /// Like `new`, but on the given network.
+    pub fn new_on_network(sim: &Sim, net: Network, settings: Settings) -> Self {
+        let cluster = Cluster::on_network(sim, net, settings.servers);
+        Self::start_with_cluster(sim, cluster, "test", settings)
     }
 
     /// Creates a second group in the same run, on its own network. Each server's name is `prefix`
     /// followed by its ID.
     pub fn make_second_group(sim: &Sim, prefix: &str, servers: usize) -> Self {
         let cluster = Cluster::with_name_prefix(sim, sim.create_network(), prefix, servers);
-        Self::start_with_cluster(sim, cluster, &format!("test {prefix}"), true, None)
-    }
-
-    /// Creates the harness with a new cluster on the network `net`.
-    fn start_on_network(
-        sim: &Sim,
-        net: Network,
-        servers: usize,
-        reliable: bool,
-        pace: Option<ServiceTimingByServer>,
-    ) -> Self {
-        Self::start_with_cluster(
-            sim,
-            Cluster::on_network(sim, net, servers),
-            "test",
-            reliable,
-            pace,
-        )
+        let settings = Settings::new(servers, Reliability::Reliable);
+        Self::start_with_cluster(sim, cluster, &format!("test {prefix}"), settings)
     }
 
     /// Creates the harness for `cluster`, and starts and connects all servers. `rng` names the
@@ -128,10 +91,9 @@ impl<S: Solution> Harness<S> {
         sim: &Sim,
         cluster: Cluster<RaftHandle>,
         rng: &str,
-        reliable: bool,
-        pace: Option<ServiceTimingByServer>,
+        settings: Settings,
     ) -> Self {
-        let servers = cluster.len();
+        let (servers, reliable) = (cluster.len(), settings.reliability == Reliability::Reliable);
         let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster,
@@ -139,7 +101,7 @@ impl<S: Solution> Harness<S> {
             logs: Lock::new(DeliveredCommands::new(servers)),
             script: Lock::default(),
             rng: Lock::new(sim.rng(rng)),
-            pace,
+            pace: settings.service_timing,
             is_reliable: reliable,
             agreements: AtomicU64::new(0),
             finished: AtomicBool::new(false),
@@ -330,9 +292,14 @@ impl<S: Solution> Harness<S> {
         self.rng().random_range(0..=most)
     }
 
+    /// Returns a uniformly distributed number in `0..bound`, like Go's `rand.Int() % bound`.
+    pub fn random_below(&self, bound: u64) -> u64 {
+        self.random(bound - 1)
+    }
+
     /// Returns true with a probability of `numerator` in 1000.
     pub fn chance_per_thousand(&self, numerator: u64) -> bool {
-        self.random(999) < numerator
+        self.random_below(1000) < numerator
     }
 
     /// Returns a random command that is almost certainly unique.

@@ -6,6 +6,7 @@ pub(crate) mod churn;
 pub(crate) mod config;
 pub(crate) mod logs;
 pub(crate) mod script;
+pub(crate) mod settings;
 pub(crate) mod snapshot_stage;
 pub(crate) mod solution;
 pub(crate) mod start;

@@ -5,10 +5,12 @@ use std::{fmt::Display, panic::Location, time::Duration};
 
 use protocol::Clock;
 use raft_storage::{Index, Term};
-use simulator::{RuleGuard, Sim};
+use simulator::{Reliability::Reliable, RuleGuard, Sim};
 use tokio::time::Instant;
 
-use super::{applier::ServiceTiming, checks::try_one, config::Config, logs::Value};
+use super::{
+    applier::ServiceTiming, checks::try_one, config::Config, logs::Value, settings::Settings,
+};
 
 /// The time that the official tests allow for a command that they do not submit again.
 pub(crate) const COMMIT_MS: u64 = 2000;
@@ -44,7 +46,7 @@ impl Config {
             sim.skip("this test times single messages, so it needs the virtual clock and no disks");
         }
         let never = |_| ServiceTiming { interval: Index::MAX, ..ServiceTiming::OFFICIAL };
-        let cfg = Config::make_with_service_timing(sim, servers, true, never);
+        let cfg = Config::new(sim, Settings::new(servers, Reliable).with_service_timing(never));
         cfg.shared.cluster.mute_referee();
         cfg.tell_preparing();
         cfg.begin_with_test_title().without_long_delays()

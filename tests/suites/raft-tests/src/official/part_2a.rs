@@ -2,9 +2,12 @@
 //!
 //! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::config::{Config, ELECTION_TIMEOUT};
+use crate::{
+    Settings,
+    harness::config::{Config, ELECTION_TIMEOUT},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Official "TestInitialElection2A" initial_election_2a "Test (2A): initial election";
@@ -15,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: a leader is elected and keeps its role as long as nothing fails.
 /// Method: the test checks twice, two election timeouts apart.
 pub(crate) async fn initial_election_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     // Is a leader elected?
     cfg.check_one_leader().await;
     // Followers may learn of the election a little later.
@@ -34,7 +37,7 @@ pub(crate) async fn initial_election_2a(sim: Sim) {
 /// Goal: a disconnected leader is replaced, and no leader is elected without a quorum.
 /// Method: the test disconnects and reconnects leaders.
 pub(crate) async fn re_election_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let leader1 = cfg.check_one_leader().await;
     // If the leader disconnects, a new one should be elected.
     cfg.disconnect(leader1);
@@ -60,11 +63,11 @@ pub(crate) async fn re_election_2a(sim: Sim) {
 /// Method: each of nine rounds disconnects three random servers, which may coincide.
 pub(crate) async fn many_elections_2a(sim: Sim) {
     let servers = 7;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     let _judging = sim.judge_rule();
     cfg.check_one_leader().await;
     for _ in 1..10 {
-        let away: Vec<_> = (0..3).map(|_| cfg.random(servers as u64 - 1) as usize).collect();
+        let away: Vec<_> = (0..3).map(|_| cfg.random_below(servers as u64) as usize).collect();
         away.iter().for_each(|&i| cfg.disconnect(i));
         // Either the leader is still alive, or the remaining four should elect a new one.
         cfg.check_one_leader().await;

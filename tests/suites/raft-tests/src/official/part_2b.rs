@@ -4,12 +4,15 @@
 
 use raft_storage::{Index, Term};
 use rand::{RngExt, seq::IndexedRandom};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{
-    checks::CommitWaitOutcome,
-    config::{Config, ELECTION_TIMEOUT},
-    logs::Value,
+use crate::{
+    Settings,
+    harness::{
+        checks::CommitWaitOutcome,
+        config::{Config, ELECTION_TIMEOUT},
+        logs::Value,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -25,7 +28,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: commands are committed at the exact indices 1, 2, 3, and not before they are submitted.
 pub(crate) async fn basic_agree_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     for index in 1..=3 {
         let (count, _) = cfg.n_committed(index);
         let details = cfg.lock_delivered_logs().describe_deliveries_at(index);
@@ -41,7 +44,7 @@ pub(crate) async fn basic_agree_2b(sim: Sim) {
 pub(crate) async fn rpc_bytes_2b(sim: Sim) {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(99, servers, false).await;
     let bytes0 = cfg.net().total_bytes();
     let mut sent = 0;
@@ -70,7 +73,7 @@ pub(crate) async fn rpc_bytes_2b(sim: Sim) {
 /// Goal: two servers go on without the third, which catches up when it returns.
 pub(crate) async fn fail_agree_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(101, servers, false).await;
     // Disconnect one follower.
     let leader = cfg.check_one_leader().await;
@@ -92,7 +95,7 @@ pub(crate) async fn fail_agree_2b(sim: Sim) {
 /// Goal: nothing is committed while three of five servers are disconnected.
 pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(10, servers, false).await;
     // Three of five followers disconnect.
     let leader = cfg.check_one_leader().await;
@@ -140,7 +143,7 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
 /// Goal: commands submitted at the same time all get through.
 /// Method: five tasks on one leader; up to five attempts in case the term changes meanwhile.
 pub(crate) async fn concurrent_starts_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut success = false;
     for attempt in 0..5 {
         if attempt > 0 {
@@ -198,7 +201,7 @@ async fn try_concurrent_starts(cfg: &Config) -> Option<()> {
 /// Goal: an old leader discards its uncommitted entries when it reconnects.
 pub(crate) async fn rejoin_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(101, servers, true).await;
     // The leader is disconnected, but still accepts some commands.
     let leader1 = cfg.check_one_leader().await;
@@ -223,7 +226,7 @@ pub(crate) async fn rejoin_2b(sim: Sim) {
 /// Method: two partitions in turn collect fifty entries that never commit.
 pub(crate) async fn backup_2b(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(cfg.random_command(), servers, true).await;
     // Put the leader and one follower in a partition, with many entries that will not commit.
     let leader1 = cfg.check_one_leader().await;
@@ -277,7 +280,7 @@ async fn commit_on_three(cfg: &Config, commands: usize) {
 /// and to stay idle for a second.
 pub(crate) async fn count_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.check_one_leader().await;
     let elected = total_rpc_count(&cfg);
     sim.check_rule(

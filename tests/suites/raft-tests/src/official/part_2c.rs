@@ -2,11 +2,18 @@
 //!
 //! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
-use simulator::{Case, Sim, cases};
+use simulator::{
+    Case,
+    Reliability::{self, Reliable, Unreliable},
+    Sim, cases,
+};
 
-use crate::harness::{
-    churn::Submitters,
-    config::{Config, ELECTION_TIMEOUT},
+use crate::{
+    Settings,
+    harness::{
+        churn::Submitters,
+        config::{Config, ELECTION_TIMEOUT},
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -24,7 +31,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// and of a follower.
 async fn persist1_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(11, servers, true).await;
     // Crash and restart all.
     (0..servers).for_each(|i| cfg.start_server(i));
@@ -56,7 +63,7 @@ async fn persist1_2c(sim: Sim) {
 /// Method: in each of five rounds, two majorities overlap in only one restarted server.
 async fn persist2_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     let mut index = 1;
     for _ in 0..5 {
         cfg.one(10 + index, servers, true).await;
@@ -88,7 +95,7 @@ async fn persist2_2c(sim: Sim) {
 /// Method: the leader crashes together with a follower, and returns with the server that lacks an
 /// entry.
 pub(crate) async fn persist3_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     cfg.one(101, 3, true).await;
     let leader = cfg.check_one_leader().await;
     cfg.disconnect(leader + 2);
@@ -106,8 +113,8 @@ pub(crate) async fn persist3_2c(sim: Sim) {
 /// Sleeps as the Figure 8 tests do: usually too briefly for the leader to commit, and sometimes for
 /// up to half a second.
 async fn sleep_as_in_figure8_tests(cfg: &Config) {
-    let most = if cfg.chance_per_thousand(100) { 499 } else { 12 };
-    let ms = cfg.random(most);
+    let bound = if cfg.chance_per_thousand(100) { 500 } else { 13 };
+    let ms = cfg.random_below(bound);
     cfg.sleep_ms(ms).await;
 }
 
@@ -116,7 +123,7 @@ async fn sleep_as_in_figure8_tests(cfg: &Config) {
 /// entry may not be committed, and sometimes so late that it probably is.
 pub(crate) async fn figure8_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(cfg.random_command(), 1, true).await;
     let mut up = servers;
     for _ in 0..1000 {
@@ -135,7 +142,7 @@ pub(crate) async fn figure8_2c(sim: Sim) {
             up -= 1;
         }
         if up < 3 {
-            let server = cfg.random(servers as u64 - 1) as usize;
+            let server = cfg.random_below(servers as u64) as usize;
             if cfg.raft(server).is_none() {
                 cfg.restart_servers(&[server]).await;
                 up += 1;
@@ -152,7 +159,7 @@ pub(crate) async fn figure8_2c(sim: Sim) {
 /// Goal: agreement on a lossy network, with up to five commands at once.
 pub(crate) async fn unreliable_agree_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, false, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Unreliable)).begin_with_test_title();
     let _judging = sim.judge_rule();
     let mut tasks = Vec::new();
     for i in 1..50 {
@@ -178,8 +185,8 @@ pub(crate) async fn unreliable_agree_2c(sim: Sim) {
 /// Method: leaders are disconnected rather than crashed, so that logs diverge widely.
 pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, false, false).begin_with_test_title();
-    let small = || cfg.random(9999);
+    let cfg = Config::new(&sim, Settings::new(servers, Unreliable)).begin_with_test_title();
+    let small = || cfg.random_below(10000);
     cfg.one(small(), 1, true).await;
     let mut up = servers;
     for iteration in 0..1000 {
@@ -199,7 +206,7 @@ pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
             up -= 1;
         }
         if up < 3 {
-            let server = cfg.random(servers as u64 - 1) as usize;
+            let server = cfg.random_below(servers as u64) as usize;
             if !cfg.is_connected(server) {
                 cfg.connect(server);
                 up += 1;
@@ -214,19 +221,19 @@ pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
 }
 
 pub(crate) async fn reliable_churn_2c(sim: Sim) {
-    run_churn_test(sim, true).await;
+    run_churn_test(sim, Reliable).await;
 }
 
 pub(crate) async fn unreliable_churn_2c(sim: Sim) {
-    run_churn_test(sim, false).await;
+    run_churn_test(sim, Unreliable).await;
 }
 
 /// Goal: what a client saw committed is never lost.
 /// Method: three clients submit to any server that accepts while servers are disconnected, crashed
 /// and restarted at random; in the end every value they saw must be in the log.
-async fn run_churn_test(sim: Sim, reliable: bool) {
+async fn run_churn_test(sim: Sim, reliability: Reliability) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, reliable, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, reliability)).begin_with_test_title();
     let submitters = Submitters::start(&cfg, 3);
     cfg.random_faults(20).await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;

@@ -2,9 +2,16 @@
 //!
 //! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
-use simulator::{Case, Sim, cases};
+use simulator::{
+    Case,
+    Reliability::{self, Reliable, Unreliable},
+    Sim, cases,
+};
 
-use crate::harness::{config::Config, logs::Value};
+use crate::{
+    Settings,
+    harness::{config::Config, logs::Value},
+};
 
 /// With snapshots every ten entries, the Raft state must stay below this many bytes. Legitimate
 /// states hold about a dozen entries of some twenty bytes; a log that is never trimmed reaches
@@ -29,31 +36,32 @@ enum ServerRemovalMethod {
 }
 
 pub(crate) async fn snapshot_basic_2d(sim: Sim) {
-    run_snapshot_test(sim, ServerRemovalMethod::Never, true).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Never, Reliable).await;
 }
 
 pub(crate) async fn snapshot_install_2d(sim: Sim) {
-    run_snapshot_test(sim, ServerRemovalMethod::Disconnected, true).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Disconnected, Reliable).await;
 }
 
 pub(crate) async fn snapshot_install_unreliable_2d(sim: Sim) {
-    run_snapshot_test(sim, ServerRemovalMethod::Disconnected, false).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Disconnected, Unreliable).await;
 }
 
 pub(crate) async fn snapshot_install_crash_2d(sim: Sim) {
-    run_snapshot_test(sim, ServerRemovalMethod::Crashed, true).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Crashed, Reliable).await;
 }
 
 pub(crate) async fn snapshot_install_un_crash_2d(sim: Sim) {
-    run_snapshot_test(sim, ServerRemovalMethod::Crashed, false).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Crashed, Unreliable).await;
 }
 
 /// Goal: logs are trimmed, lagging servers get snapshots, nothing is lost or repeated.
 /// Method: in each of thirty rounds, entries are committed while one server may be disconnected or
 /// crashed. In every third round, that server is the leader.
-async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliable: bool) {
+async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliability: Reliability) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, reliable, true).begin_with_test_title();
+    let settings = Settings::new(servers, reliability).with_snapshots();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     cfg.one(cfg.random_command(), servers, true).await;
     let mut leader1 = cfg.check_one_leader().await;
     for i in 0..30 {
@@ -64,7 +72,7 @@ async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliable: boo
         remove_server(&cfg, victim, removal).await;
         // These commands may be enough to trigger a snapshot. If the sender is not the leader,
         // nothing happens.
-        for _ in 0..5 + cfg.random(9) {
+        for _ in 0..5 + cfg.random_below(10) {
             cfg.start_on(sender, cfg.random_command());
             cfg.pause_between_starts().await;
         }
@@ -108,16 +116,17 @@ async fn restore_server(cfg: &Config, victim: usize, removal: ServerRemovalMetho
 /// Goal: all servers restart from their snapshot and the rest of their log.
 /// Method: all three servers crash, five times. Indices must keep increasing.
 async fn snapshot_all_crash_2d(sim: Sim) {
-    run_crash_all_servers_test(sim, true).await;
+    run_crash_all_servers_test(sim, Reliable).await;
 }
 
-pub(crate) async fn run_crash_all_servers_test(sim: Sim, reliable: bool) {
+pub(crate) async fn run_crash_all_servers_test(sim: Sim, reliability: Reliability) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, reliable, true).begin_with_test_title();
+    let settings = Settings::new(servers, reliability).with_snapshots();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let command = || -> Value { cfg.random_command() };
     cfg.one(command(), servers, true).await;
     for _ in 0..5 {
-        for _ in 0..5 + cfg.random(9) {
+        for _ in 0..5 + cfg.random_below(10) {
             cfg.one(command(), servers, true).await;
         }
         let index1 = cfg.one(command(), servers, true).await;

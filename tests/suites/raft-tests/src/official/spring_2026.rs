@@ -3,7 +3,11 @@
 //! Ports `src/raft1/raft_test.go`. Tests with the same steps as in 2022 are imported under their
 //! new names. The six that are new or differ are defined here.
 
-use simulator::{Case, Sim, cases};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, cases,
+};
 
 use super::{
     part_2a::{
@@ -29,7 +33,10 @@ use super::{
         snapshot_install_unreliable_2d as snapshot_install_unreliable_3d,
     },
 };
-use crate::harness::config::{Config, ELECTION_TIMEOUT};
+use crate::{
+    Settings,
+    harness::config::{Config, ELECTION_TIMEOUT},
+};
 
 /// The part under which these tests are registered.
 pub(crate) const PART: &str = "raft1";
@@ -67,7 +74,7 @@ pub(crate) const CASES: &[Case] = cases! {
 
 pub(crate) async fn follower_failure_3b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(101, servers, false).await;
     let leader = cfg.check_one_leader().await;
     cfg.disconnect(leader + 1);
@@ -90,7 +97,7 @@ pub(crate) async fn follower_failure_3b(sim: Sim) {
 
 pub(crate) async fn leader_failure_3b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(101, servers, false).await;
     cfg.disconnect(cfg.check_one_leader().await);
     cfg.one(102, servers - 1, false).await;
@@ -121,7 +128,7 @@ async fn check_index_is_not_committed(cfg: &Config, index: u64) {
 /// Like `persist1_2c`, but servers crash where that test only disconnects them.
 async fn persist1_3c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     cfg.one(11, servers, true).await;
     cfg.crash_and_restart_all().await;
     cfg.one(12, servers, true).await;
@@ -149,7 +156,7 @@ async fn persist1_3c(sim: Sim) {
 /// Like `persist2_2c`, but all five servers crash in each round.
 async fn persist2_3c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(servers, Reliable)).begin_with_test_title();
     for command in (11..).step_by(3).take(5) {
         cfg.one(command, servers, true).await;
         let leader = cfg.check_one_leader().await;
@@ -171,7 +178,7 @@ async fn persist2_3c(sim: Sim) {
 
 /// Like `snapshot_all_crash_2d`, but on an unreliable network.
 async fn snapshot_all_crash_3d(sim: Sim) {
-    run_crash_all_servers_test(sim, false).await;
+    run_crash_all_servers_test(sim, Unreliable).await;
 }
 
 /// The first save after a restart must not erase the snapshot, which the second restart needs. A
@@ -179,7 +186,8 @@ async fn snapshot_all_crash_3d(sim: Sim) {
 /// `save_raft_state` cannot erase the snapshot, so this test does not show whether it loads it.
 async fn snapshot_init_3d(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, false, true).begin_with_test_title();
+    let settings = Settings::new(servers, Unreliable).with_snapshots();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     for _ in 0..12 {
         cfg.one(cfg.random_command(), servers, true).await;
     }

@@ -7,10 +7,11 @@
 
 use std::time::Duration;
 
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 use tokio::time::sleep;
 
 use crate::{
+    Settings,
     extra::check_all_servers_agree,
     harness::{
         applier::{ServiceTiming, ServiceTimingByServer},
@@ -44,7 +45,7 @@ const ELECTION_WAIT_MS: u64 = 900;
 /// Goal: each term has at most one leader, and a lost leader is soon replaced (§5.2).
 /// Method: the servers hold an election, and then the leader may be cut off.
 async fn election_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(ELECTION_WAIT_MS).await;
     cfg.mark_fault_point("at step 1");
@@ -56,7 +57,7 @@ async fn election_2a(sim: Sim) {
 /// Goal: a vote counts once, for one candidate, and only in its own term (§5.2).
 /// Method: one of three servers is disconnected, so that every message matters.
 async fn election_with_two_servers_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     cfg.disconnect(2);
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(2 * ELECTION_WAIT_MS).await;
@@ -68,7 +69,7 @@ async fn election_with_two_servers_2a(sim: Sim) {
 /// Method: one of three servers is disconnected while some commands are submitted, and then
 /// reconnects.
 async fn replication_with_two_servers_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
     let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
@@ -80,7 +81,7 @@ async fn replication_with_two_servers_2b(sim: Sim) {
 /// Goal: Log Matching and State Machine Safety hold (§5.3).
 /// Method: a leader is elected and gets a few commands.
 async fn append_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     cfg.wait_for_leader_among(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::Network);
     submit_commands_before_and_after_election(&cfg, || ()).await;
@@ -91,7 +92,7 @@ async fn append_2b(sim: Sim) {
 /// Method: a disconnected leader accepts two entries while the others commit one. Then it
 /// reconnects.
 async fn divergent_logs_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     make_logs_diverge(&cfg).await;
     sim.allow_faults(AllowedFaults::Network);
     submit_commands_before_and_after_election(&cfg, || ()).await;
@@ -113,7 +114,7 @@ async fn make_logs_diverge(cfg: &Config) {
 /// Goal: a vote survives a crash (§5.1, §5.2).
 /// Method: the servers hold an election, and may crash after any save.
 async fn votes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(ELECTION_WAIT_MS).await;
     cfg.end_faults_and_check_election().await;
@@ -123,7 +124,7 @@ async fn votes_2c(sim: Sim) {
 /// Goal: a server saves before it replies, and Leader Completeness holds (§5.4).
 /// Method: a few commands are submitted, and servers may crash after any save.
 async fn crashes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     cfg.wait_for_leader_among(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::All);
     submit_commands_before_and_after_election(&cfg, || ()).await;
@@ -140,8 +141,8 @@ async fn snapshots_2d(sim: Sim) {
         before_snapshot: if i == 2 { 1500 } else { 0 },
         ..ServiceTiming::OFFICIAL
     };
-    let cfg =
-        Config::make_with_service_timing(&sim, SERVER_COUNT, true, pace).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable).with_service_timing(pace))
+        .begin_with_test_title();
     cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
     let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
@@ -159,7 +160,7 @@ async fn snapshots_2d(sim: Sim) {
 /// crash and which messages are lost (`docs/examples/figure-8.schedule`).
 async fn figure8_from_schedule_2c(sim: Sim) {
     const STEP_MS: u64 = 100;
-    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     let all = [0, 1, 2, 3, 4];
     cfg.one(cfg.random_command(), all.len(), true).await;
     let mut served = 0;

@@ -8,13 +8,16 @@
 use std::time::Duration;
 
 use raft_storage::Term;
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
 use super::bounded::SERVER_COUNT;
-use crate::harness::{
-    applier::{ServiceTiming, ServiceTimingByServer},
-    config::Config,
+use crate::{
+    Settings,
+    harness::{
+        applier::{ServiceTiming, ServiceTimingByServer},
+        config::Config,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -31,7 +34,7 @@ const HEARTBEAT_WAIT_MS: u64 = 110;
 /// Method: a leader is cut off, and the others elect a new one, which then receives the old
 /// leader's delayed messages. The new leader must keep its role until there is a newer term.
 async fn late_messages_from_deposed_leader_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(HEARTBEAT_WAIT_MS).await;
@@ -66,7 +69,7 @@ fn has_leader_reached_newer_term(cfg: &Config, leader: usize, term: Term) -> boo
 async fn catch_up_and_busy_leader_2b(sim: Sim) {
     /// The number of entries that the disconnected follower misses.
     const MISSED_ENTRIES: usize = 200;
-    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
     let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
@@ -135,8 +138,8 @@ async fn lagging_server_needs_snapshot_2d(sim: Sim) {
     const SNAPSHOT_INTERVAL: usize = 12;
     let pace: ServiceTimingByServer =
         |_| ServiceTiming { interval: SNAPSHOT_INTERVAL as u64, ..ServiceTiming::OFFICIAL };
-    let cfg =
-        Config::make_with_service_timing(&sim, SERVER_COUNT, true, pace).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable).with_service_timing(pace))
+        .begin_with_test_title();
     cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
     let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use labrpc::Latency;
 use raft_storage::Term;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
 use super::log_questions::{check_commands_committed, status, submit_to_leader};
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Scenario "ScenarioTwoLeaders" two_leaders "Scenario: two leaders at the same time";
@@ -28,7 +28,7 @@ const REPLY_DELAY_MAX: Duration = Duration::from_millis(2300);
 /// and commit their own.
 /// Error: a leader commits without a majority, or one election has two winners.
 async fn two_leaders(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.one(100, 5, true).await;
     let (old, old_term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
@@ -94,7 +94,7 @@ fn skip_unless_still_leader(cfg: &Config, i: usize, term: Term) {
 /// Error: the candidate waits for every vote, or counts votes from an older term.
 async fn cut_off_candidate(sim: Sim) {
     let net = sim.network_with_latency_on_both_clocks(Latency::Slow);
-    let cfg = Config::make_on_network(&sim, net, 3, true, false).begin_with_test_title();
+    let cfg = Config::new_on_network(&sim, net, Settings::new(3, Reliable)).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     repeat_until_case_occurs(&cfg, "a vote is not needed", async |cfg| {
         try_election_losing_unneeded_vote(cfg).await

@@ -7,9 +7,12 @@
 use std::ops::RangeInclusive;
 
 use raft_storage::{Index, Term, status::Status};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{config::Config, logs::Value};
+use crate::{
+    Settings,
+    harness::{config::Config, logs::Value},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Scenario "ScenarioCommitPrefix" committing_an_entry_commits_earlier_entries "Scenario: committing an entry commits all earlier ones";
@@ -45,7 +48,7 @@ pub(crate) fn submit_to_leader(cfg: &Config, leader: usize, command: u64) -> (In
 /// entry, and that server must win.
 /// Error: a server votes without checking that the candidate's log is up to date.
 async fn crash_after_commit(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     cfg.one(100, 5, true).await;
     let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
     let [a, b, c, d] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
@@ -100,7 +103,7 @@ async fn crash_after_commit(sim: Sim) {
 /// the entries to a third server, and then gets one command of its own.
 /// Error: entries of older terms are committed by counting replicas.
 async fn committing_an_entry_commits_earlier_entries(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.one(100, 5, true).await;
     let (leader, old_term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;

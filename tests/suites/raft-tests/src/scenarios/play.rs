@@ -1,8 +1,11 @@
 //! The tests that `lab play` runs. Faults and client requests come only from a schedule.
 
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{config::Config, logs::Value};
+use crate::{
+    Settings,
+    harness::{config::Config, logs::Value},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra slow "TestPlay2A" play_2a "Test (2A): servers to play with";
@@ -39,8 +42,9 @@ async fn play_2d(sim: Sim) {
 /// Starts the servers, makes each call of the schedule when it is due, and waits until the test's
 /// scheduled end. The servers take snapshots if `snapshots` is true.
 async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
-    let cfg = Config::make(&sim, sim.scheduled_server_count().unwrap_or(3), true, snapshots)
-        .begin_with_test_title();
+    let settings = Settings::new(sim.scheduled_server_count().unwrap_or(3), Reliable);
+    let settings = if snapshots { settings.with_snapshots() } else { settings };
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     sim.allow_faults(allowed);
     for (_, calls) in sim.scheduled_calls_by_client() {
         let cfg = cfg.clone();

@@ -6,15 +6,16 @@ use shardctrler_tests::{
     Client, Groups, Harness, RegisteredSolution, Solution, check_balanced_with_fewest_moves,
     check_same_config, group,
 };
-use simulator::Sim;
+use simulator::{Reliability::Reliable, Sim};
 
-use crate::LinkedSolution;
+use crate::{LinkedSolution, Settings};
 
 /// Goal: a request with a bad argument is refused with the right error and changes nothing, even if
 /// part of it is valid.
 /// Method: the test sends every kind of bad argument, and queries the configuration after each.
 pub(crate) async fn invalid_commands_are_refused_4a(sim: Sim) {
-    let cfg = Harness::<RegisteredSolution>::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Harness::<RegisteredSolution>::new(&sim, Settings::new(3, Reliable))
+        .begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let both: Groups = [group(1, &["x"]), group(2, &["a"])].into_iter().flatten().collect();
     ck.join(both).await;

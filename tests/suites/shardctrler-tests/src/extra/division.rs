@@ -1,14 +1,17 @@
 //! Extra tests of rebalancing: shards must be divided evenly, with as few moves as possible.
 
 use rand::{RngExt, rngs::SmallRng, seq::IteratorRandom};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 use super::{check_balanced_with_fewest_moves, moved_shards};
-use crate::harness::{
-    checks::check_groups_and_balance,
-    client::{Client, Groups, group_with_gid_prefixed_servers},
-    common::{Config as ShardConfig, Gid, N_SHARDS, NO_GROUP},
-    config::Config,
+use crate::{
+    Settings,
+    harness::{
+        checks::check_groups_and_balance,
+        client::{Client, Groups, group_with_gid_prefixed_servers},
+        common::{Config as ShardConfig, Gid, N_SHARDS, NO_GROUP},
+        config::Config,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -24,7 +27,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the shards that remain after an even split go to a single group, or always to the lowest
 /// gids.
 async fn minimal_transfers_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let before = ck
         .join((0..10).flat_map(|i| group_with_gid_prefixed_servers(100 + 10 * i, &["a"])).collect())
@@ -62,7 +65,7 @@ fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, wha
 /// moved shards with the minimum.
 /// Error: Move rebalances, or the last group keeps its shards after it leaves.
 async fn fewest_moves_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut rng = sim.rng("changes");
     let mut before = ck.query_newest_config().await;
@@ -121,7 +124,7 @@ pub async fn make_random_change(
 /// all.
 /// Method: the last two groups leave, first one by one and then together.
 async fn last_group_leaves_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     for steps in [&[&[1][..], &[2]][..], &[&[1, 2]]] {
         let both: Groups =

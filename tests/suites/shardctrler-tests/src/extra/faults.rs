@@ -11,11 +11,18 @@ use std::{
 
 use futures::future::join_all;
 use rand::RngExt;
-use simulator::{Case, Sim, cases};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, cases,
+};
 
-use crate::harness::{
-    checks::check_groups_and_balance, client::group_with_gid_prefixed_servers, common::Gid,
-    config::Config,
+use crate::{
+    Settings,
+    harness::{
+        checks::check_groups_and_balance, client::group_with_gid_prefixed_servers, common::Gid,
+        config::Config,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -33,7 +40,7 @@ pub(super) const CLERK_COUNT: Gid = 5;
 async fn unreliable_4a(sim: Sim) {
     /// How many rounds of join, move and leave each clerk performs.
     const ROUNDS_PER_CLERK: u64 = 5;
-    let cfg = Config::make(&sim, 3, true).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Unreliable)).begin_with_test_title();
     cfg.cluster().net.late_requests(true);
     let made = run_concurrent_config_changes(&cfg, ROUNDS_PER_CLERK).await;
     let mut ck = cfg.make_client(&cfg.all_server_ids());
@@ -75,7 +82,7 @@ pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> 
 /// Method: clerks join and leave continuously while successive leaders crash and restart. In the
 /// end there must be exactly one new configuration per change.
 async fn leader_crash_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let stop = Arc::new(AtomicBool::new(false));
     let clerks: Vec<_> = (1..=CLERK_COUNT)
         .map(|gid| tokio::spawn(join_and_leave(cfg.clone(), gid, stop.clone())))

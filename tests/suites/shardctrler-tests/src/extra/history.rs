@@ -2,10 +2,10 @@
 //! only the newest configuration, as reported by two leaders.
 
 use rand::RngExt;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 use super::division::make_random_change;
-use crate::harness::config::Config;
+use crate::{Settings, harness::config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestSameConfigsStrict4A" same_configs_4a "Test: all configurations are the same on every server (4A)";
@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Every hash map has its own seed, so a rebalancing that depends on iteration order differs
 /// between servers and after every restart.
 async fn same_configs_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut rng = sim.rng("changes");
     let mut newest = ck.query_newest_config().await;

@@ -1,11 +1,14 @@
 //! An extra test that preempts a handler's thread while the rest of the group keeps running.
 
 use clients::PreemptedLeader;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{
-    client::{Client, group_with_gid_prefixed_servers},
-    config::Config,
+use crate::{
+    Settings,
+    harness::{
+        client::{Client, group_with_gid_prefixed_servers},
+        config::Config,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -18,7 +21,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the handler registers to wait for the result only after Start() has returned, in a
 /// separate critical section.
 async fn preempted_handler_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all_server_ids());
     client.join(group_with_gid_prefixed_servers(1, &["a"])).await;
     let Some(leader) = cfg.leader() else {

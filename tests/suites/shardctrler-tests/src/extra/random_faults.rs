@@ -5,11 +5,14 @@ use std::time::Duration;
 
 use labrpc::Faults;
 use rand::{RngExt, rngs::SmallRng};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{sleep, timeout};
 
 use super::faults::{CLERK_COUNT, run_concurrent_config_changes};
-use crate::harness::{checks::check_groups_and_balance, config::Config};
+use crate::{
+    Settings,
+    harness::{checks::check_groups_and_balance, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and duplicated requests, every change is made once (4A)";
@@ -30,7 +33,7 @@ const ROUNDS_PER_CLERK: u64 = 6;
 /// Error: requests are not identified by both client and serial number, or duplicate detection
 /// relies on state that a crash loses.
 async fn random_faults_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     cfg.cluster().net.faults(Some(NETWORK_FAULTS));
     // The faults run in the test's own task, so any failure among them fails the test.
     let faults = async {

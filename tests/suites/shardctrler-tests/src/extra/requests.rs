@@ -1,13 +1,16 @@
 //! Extra tests of the effect of each request.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 use super::check_balanced_with_fewest_moves;
-use crate::harness::{
-    checks::{check_same_config, check_servers},
-    client::group,
-    common::{Config as ShardConfig, NEWEST},
-    config::Config,
+use crate::{
+    Settings,
+    harness::{
+        checks::{check_same_config, check_servers},
+        client::group,
+        common::{Config as ShardConfig, NEWEST},
+        config::Config,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -20,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// is too large. A Move changes one shard, and the next Join rebalances them all.
 /// Method: the test makes each kind of change, and then queries every number.
 async fn config_numbers_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut all = vec![ShardConfig::default()];
     all.push(ck.join(group(1, &["x"])).await);
@@ -63,7 +66,7 @@ async fn config_numbers_4a(sim: Sim) {
 /// its old servers.
 /// Method: one group joins and leaves three times.
 async fn reused_gid_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let incarnations = [["a", "b"], ["c", "d"], ["b", "a"]];
     let mut joined = Vec::new();

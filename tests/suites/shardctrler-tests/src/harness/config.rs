@@ -10,10 +10,11 @@ use cluster_core::Cluster;
 use protocol::Section;
 use raft_storage::status::Status;
 use rand::rngs::SmallRng;
-use simulator::{Lock, Sim};
+use simulator::{Lock, Reliability, Sim};
 
 use super::{
     common::{Config as ShardConfig, ConfigNum},
+    settings::Settings,
     solution::{RegisteredSolution, Solution},
 };
 
@@ -40,7 +41,8 @@ struct HarnessState<S: Solution> {
 impl<S: Solution> Harness<S> {
     /// Starts and connects all servers on a reliable network, and then makes it unreliable if
     /// requested.
-    pub fn make(sim: &Sim, servers: usize, unreliable: bool) -> Self {
+    pub fn new(sim: &Sim, settings: Settings) -> Self {
+        let Settings { servers, reliability } = settings;
         let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster: Cluster::new(sim, servers),
@@ -66,7 +68,7 @@ impl<S: Solution> Harness<S> {
         });
         (0..servers).for_each(|i| config.start_server(i));
         config.connect_all();
-        config.cluster().net.reliable(!unreliable);
+        config.cluster().net.reliable(reliability == Reliability::Reliable);
         config
     }
 

@@ -4,4 +4,5 @@ pub(crate) mod checks;
 pub(crate) mod client;
 pub mod common;
 pub(crate) mod config;
+pub(crate) mod settings;
 pub(crate) mod solution;

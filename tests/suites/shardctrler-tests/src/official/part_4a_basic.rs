@@ -2,16 +2,19 @@
 //!
 //! Ports this test from `src/shardctrler/test_test.go` of Spring 2022.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{
-    checks::{
-        check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
-        check_servers,
+use crate::{
+    Settings,
+    harness::{
+        checks::{
+            check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
+            check_servers,
+        },
+        client::{Client, group, group_with_gid_prefixed_servers},
+        common::{Config as ShardConfig, Gid, N_SHARDS},
+        config::Config,
     },
-    client::{Client, group, group_with_gid_prefixed_servers},
-    common::{Config as ShardConfig, Gid, N_SHARDS},
-    config::Config,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -24,7 +27,7 @@ const CLERK_COUNT: u64 = 10;
 /// Goal: configurations change correctly when one group joins or leaves at a time.
 /// Method: the test has six sections, each with its own goal.
 async fn basic(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false);
+    let cfg = Config::new(&sim, Settings::new(3, Reliable));
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let seen = check_joins_and_leaves(&cfg, &mut ck).await;
     check_historical_queries(&cfg, &mut ck, &seen).await;

@@ -2,16 +2,19 @@
 //!
 //! Ports this test from `src/shardctrler/test_test.go` of Spring 2022.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{
-    checks::{
-        check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
-        check_servers,
+use crate::{
+    Settings,
+    harness::{
+        checks::{
+            check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
+            check_servers,
+        },
+        client::{Client, Groups, group, group_with_gid_prefixed_servers},
+        common::{Config as ShardConfig, Gid},
+        config::Config,
     },
-    client::{Client, Groups, group, group_with_gid_prefixed_servers},
-    common::{Config as ShardConfig, Gid},
-    config::Config,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -24,7 +27,7 @@ const CLERK_COUNT: u64 = 10;
 /// Goal: configurations change correctly when several groups join or leave at once.
 /// Method: the test has five sections, each with its own goal.
 async fn multi(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false);
+    let cfg = Config::new(&sim, Settings::new(3, Reliable));
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     check_joins_and_leaves(&cfg, &mut ck).await;
     let groups = concurrent_leave_join(&cfg).await;

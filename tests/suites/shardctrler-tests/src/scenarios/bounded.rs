@@ -1,9 +1,12 @@
 //! A scenario for `lab explore`, with a few configuration changes. It is so short that every
 //! possible fault can be tried. See `scenarios/bounded.rs` in `raft-tests` for how it works.
 
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{checks::check_groups_and_balance, client::group, config::Config};
+use crate::{
+    Settings,
+    harness::{checks::check_groups_and_balance, client::group, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" World "TestWorldChanges4A" concurrent_config_changes_4a "Test: a short run for `lab explore`, with a few configuration changes (4A)";
@@ -14,7 +17,7 @@ const SERVER_COUNT: usize = 3;
 /// Goal: every change is applied once, and the shards stay balanced (§8).
 /// Method: two clerks make changes at the same time, and retry if they get no reply.
 async fn concurrent_config_changes_4a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVER_COUNT, false).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(SERVER_COUNT, Reliable)).begin_with_test_title();
     cfg.make_client(&cfg.all_server_ids()).query_newest_config().await;
     sim.allow_faults(AllowedFaults::All);
     let joins = |first: u64| {

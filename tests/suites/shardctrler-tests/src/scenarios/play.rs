@@ -1,11 +1,14 @@
 //! The shard controller test that `lab play` runs. Faults and client requests come only from a
 //! schedule.
 
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{
-    client::{Client, group},
-    config::Config,
+use crate::{
+    Settings,
+    harness::{
+        client::{Client, group},
+        config::Config,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -15,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: no schedule breaks an invariant.
 /// Method: the controller gets no requests except those in the schedule.
 async fn play_4a(sim: Sim) {
-    let cfg = Config::make(&sim, sim.scheduled_server_count().unwrap_or(3), false)
+    let cfg = Config::new(&sim, Settings::new(sim.scheduled_server_count().unwrap_or(3), Reliable))
         .begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
     for (_, calls) in sim.scheduled_calls_by_client() {

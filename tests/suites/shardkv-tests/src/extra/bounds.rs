@@ -9,10 +9,13 @@ use std::{
 };
 
 use protocol::Clock;
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Reliability::Reliable, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{client::ExpectedValues, config::Config, solution::key2shard};
+use crate::{
+    Settings,
+    harness::{client::ExpectedValues, config::Config, solution::key2shard},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestLatencyStrict4B" unaffected_shards_keep_low_latency "Test: operations on unaffected shards during a change";
@@ -28,7 +31,8 @@ const ROUND_TRIP_MAX: Duration = Duration::from_millis(4 * 6);
 /// and back, in a store of a hundred thousand bytes. An operation on the other shards may take two
 /// round trips, or one round trip more than it takes without changes, whichever is longer.
 async fn unaffected_shards_keep_low_latency(sim: Sim) {
-    let cfg = Config::make(&sim, false, None).begin_with_test_title();
+    let settings = Settings::new(Reliable).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut ck = cfg.make_client();
     let before = cfg.join(&[0]).await;
     ExpectedValues::put_random_values(&cfg, &mut ck, 100, 1000).await;
@@ -105,7 +109,9 @@ async fn measure_operation_latency(
 /// size of its log only after entries that change its state.
 async fn rejected_requests_keep_log_short(sim: Sim) {
     const RAFT_STATE_BYTES_MAX: usize = 1000;
-    let cfg = Config::make(&sim, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
+    let settings =
+        Settings::new(Reliable).with_maxraftstate(RAFT_STATE_BYTES_MAX).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 10).await;

@@ -5,10 +5,15 @@ use std::time::Duration;
 use linearizability::AnnotationKind;
 use shardctrler_tests::common::N_SHARDS;
 use shardctrler_tests::common::NEWEST;
-use simulator::{Case, Sim, cases};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, cases,
+};
 use tokio::time::{Instant, sleep};
 
 use crate::{
+    Settings,
     harness::{
         appenders::AppenderSettings,
         client::{ExpectedValues, join_first_group_and_put_ten_keys},
@@ -43,7 +48,8 @@ const FREQUENT_APPENDS: AppenderSettings =
 /// Error: the source confirms a deletion before it is committed, the destination sends its delete
 /// request only once, or a request counts as executed as soon as Start() accepts it.
 async fn one_server_per_group_is_cut_off(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
+    let settings = Settings::new(Unreliable).with_maxraftstate(500).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1]).await;
     let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 5).await;
@@ -75,7 +81,8 @@ fn pick_server_to_fail(cfg: &Config, group: usize) -> usize {
 /// Method: each of twelve changes comes with a crash at a random moment, and must create exactly
 /// one configuration.
 async fn controller_crashes(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
+    let settings = Settings::new(Unreliable).with_maxraftstate(500).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     let appenders = FREQUENT_APPENDS.start(&cfg, values);
     let mut num = 1;
@@ -116,7 +123,7 @@ async fn controller_crashes(sim: Sim) {
 /// configuration. The course allows that, so this test runs only on request.
 async fn receiving_group_is_down(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Reliable).with_maxraftstate(500)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let before = cfg.join(&[2]).await;
     cfg.wait_until_owners_serve_shards(
@@ -156,7 +163,7 @@ async fn receiving_group_is_down(sim: Sim) {
 /// has left.
 async fn group_crashes_during_transfer(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Reliable).with_maxraftstate(100)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     for round in 0..12 {
         let (to, from) = if round % 2 == 0 { (1, 0) } else { (0, 1) };
@@ -177,7 +184,8 @@ async fn group_crashes_during_transfer(sim: Sim) {
 /// groups crash, servers are cut off, and the controller's leader crashes. Then everything is
 /// repaired. The history must be linearizable, and the shards must settle.
 async fn all_faults_combined(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
+    let settings = Settings::new(Unreliable).with_maxraftstate(500).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1]).await;
     ck.put("0", "").await;

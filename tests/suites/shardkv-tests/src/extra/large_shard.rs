@@ -1,9 +1,10 @@
 //! An extra test for `DISK=1`, where groups send a large shard in pieces, as real servers do.
 
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Reliability::Unreliable, Sim, Symptom, cases};
 use tokio::time::sleep;
 
 use crate::{
+    Settings,
     harness::{client::join_first_group_and_put_ten_keys, config::Config},
     ms,
 };
@@ -23,8 +24,8 @@ const VALUE_BYTES: usize = 600 << 10;
 /// network is unreliable, so a transfer takes long enough for a random crash to fall into it. The
 /// small log limit puts partly received shards into snapshots.
 async fn large_shard(sim: Sim) {
-    let cfg =
-        Config::make_without_real_clock_latency(&sim, true, Some(1000)).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(Unreliable).with_maxraftstate(1000))
+        .begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     // Keys with the same first character are in the same shard.
     let pair =

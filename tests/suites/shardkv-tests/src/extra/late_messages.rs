@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use labrpc::Faults;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
+    Settings,
     harness::{
         config::Config, group::SERVERS_PER_GROUP, random_ops::RandomOpClients,
         script::ScriptedController,
@@ -60,7 +61,8 @@ async fn leader_changes_during_transfers(sim: Sim) {
 }
 
 async fn run_with_faults(sim: Sim, mix: FaultSettings) {
-    let (cfg, script) = ScriptedController::start(&sim, false, Some(500));
+    let settings = Settings::new(Reliable).with_maxraftstate(500);
+    let (cfg, script) = ScriptedController::start_with(&sim, settings);
     let mut client = cfg.make_client();
     script.add_configuration(&cfg, "0000011111");
     client.put("0", "").await;

@@ -4,10 +4,13 @@ use std::time::Duration;
 
 use shardctrler_tests::common::N_SHARDS;
 use shardctrler_tests::common::NO_GROUP;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::harness::{client::join_first_group_and_put_ten_keys, config::Config};
+use crate::{
+    Settings,
+    harness::{client::join_first_group_and_put_ten_keys, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestNobodyStrict4B" all_groups_leave "Test: all groups leave, and the data stays";
@@ -23,7 +26,7 @@ const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(2);
 /// no longer needed.
 async fn all_groups_leave(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Reliable).with_maxraftstate(500)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let left = cfg.leave(&[0]).await;
     sim.check(

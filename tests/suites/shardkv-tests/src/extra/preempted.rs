@@ -1,9 +1,12 @@
 //! An extra test that preempts a handler's thread while the rest of its group keeps running.
 
 use clients::PreemptedLeader;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{client::Client, config::Config};
+use crate::{
+    Settings,
+    harness::{client::Client, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPreemptedHandler4B" preempted_handler_4b "Test: a handler is preempted after Start() (4B)";
@@ -15,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the handler registers to wait for the result only after Start() has returned, in a
 /// separate critical section.
 async fn preempted_handler_4b(sim: Sim) {
-    let cfg = Config::with_groups(&sim, 1, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(Reliable).with_groups(1)).begin_with_test_title();
     cfg.join(&[0]).await;
     let mut client = cfg.make_client();
     client.put("k", "first").await;

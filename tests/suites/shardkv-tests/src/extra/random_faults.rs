@@ -4,10 +4,13 @@
 use std::time::Duration;
 
 use labrpc::Faults;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::{config::Config, group::SERVERS_PER_GROUP, random_ops::RandomOpClients};
+use crate::{
+    Settings,
+    harness::{config::Config, group::SERVERS_PER_GROUP, random_ops::RandomOpClients},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and duplicated messages, crashes between saves";
@@ -24,7 +27,8 @@ const NETWORK_FAULTS: Faults =
 /// Error: a late or duplicated shard transfer overwrites newer writes, or a transfer is
 /// acknowledged before it is saved.
 async fn random_faults_4b(sim: Sim) {
-    let cfg = Config::make(&sim, false, Some(500)).begin_with_test_title();
+    let settings = Settings::new(Reliable).with_maxraftstate(500).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     cfg.join(&[0]).await;
     cfg.net().faults(Some(NETWORK_FAULTS));
     let clients = RandomOpClients::start(&cfg);

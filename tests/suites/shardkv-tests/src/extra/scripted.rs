@@ -3,11 +3,19 @@
 
 use std::{env, time::Duration};
 
-use simulator::{Case, Sim, cases};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, cases,
+};
 use tokio::time::sleep;
 
-use crate::harness::{
-    appenders::AppenderSettings, client::ExpectedValues, config::Config, script::ScriptedController,
+use crate::{
+    Settings,
+    harness::{
+        appenders::AppenderSettings, client::ExpectedValues, config::Config,
+        script::ScriptedController,
+    },
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -49,7 +57,8 @@ async fn shards_rotate_through_three_groups(sim: Sim) {
 /// Method: all shards are taken from their groups. A Get that is made then must return the old
 /// value once another group owns the shard.
 async fn unassigned_shards(sim: Sim) {
-    let (cfg, script) = ScriptedController::start(&sim, false, Some(1000));
+    let settings = Settings::new(Reliable).with_maxraftstate(1000);
+    let (cfg, script) = ScriptedController::start_with(&sim, settings);
     let mut client = cfg.make_client();
     script.add_configuration(&cfg, "0000011111");
     let values = ExpectedValues::put_random_values(&cfg, &mut client, KEY_COUNT, 10).await;
@@ -92,7 +101,8 @@ async fn user_defined_script(sim: Sim) {
 /// turn. The network is unreliable, and one client per key appends continuously. In the end every
 /// shard must be with its owner, and every append must be present exactly once.
 async fn run_script_with_appending_clients(sim: &Sim, steps: &[&str], pause: Duration) {
-    let (cfg, script) = ScriptedController::start(sim, true, Some(1000));
+    let settings = Settings::new(Unreliable).with_maxraftstate(1000);
+    let (cfg, script) = ScriptedController::start_with(sim, settings);
     let mut client = cfg.make_client();
     script.add_configuration(&cfg, "0000011111");
     let values = ExpectedValues::put_random_values(&cfg, &mut client, KEY_COUNT, 10).await;

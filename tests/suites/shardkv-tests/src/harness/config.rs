@@ -18,17 +18,16 @@ use shardctrler_tests::{
     Answer, Clerk as ControllerClerk, Solution as _,
     common::{Config as Configuration, Gid, NEWEST},
 };
-use simulator::{Lock, Sim, Symptom};
+use simulator::{Lock, Reliability, Sim, Symptom};
 
 use super::{
     agreement::merge_status_lines,
     group::{EndpointFactory, Group, SERVERS_PER_GROUP},
+    settings::Settings,
     shard_observer::ShardObserver,
     solution::{Clerk, ConfigurationOf, RegisteredSolution, Solution},
 };
 
-/// The number of groups in the course's tests. Their gids are 100, 101 and 102.
-pub(crate) const GROUP_COUNT: usize = 3;
 const FIRST_GID: Gid = 100;
 
 /// The prefix of the controller's server names.
@@ -69,80 +68,21 @@ pub(crate) struct HarnessState<S: Solution> {
 }
 
 impl<S: Solution> Harness<S> {
-    /// Starts all servers on a network where every hop takes 0 to 6 ms on both clocks. This is for
-    /// tests whose clients never pause. In the original, the solution's own work slows the clients
-    /// down. Without the latency, ours would make ten times as many calls.
-    pub fn make(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Self {
-        let net = sim.network_with_latency_on_both_clocks(Latency::Slow);
-        Self::start_on_network(
-            sim,
-            net,
-            CONTROLLER_NAME_PREFIX,
-            GROUP_COUNT,
-            unreliable,
-            raft_state_bytes_max,
-        )
+    /// Starts the controller and all groups on a reliable network, and then makes it unreliable if
+    /// requested.
+    pub fn new(sim: &Sim, settings: Settings) -> Self {
+        Self::new_querying(sim, CONTROLLER_NAME_PREFIX, settings)
     }
 
-    /// Like `make`, but the network adds no latency on the real clock. This is for tests that do a
-    /// fixed amount of work or that pause.
-    pub fn make_without_real_clock_latency(
-        sim: &Sim,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
-        let net = sim.network_with_virtual_latency(Latency::Slow);
-        Self::start_on_network(
-            sim,
-            net,
-            CONTROLLER_NAME_PREFIX,
-            GROUP_COUNT,
-            unreliable,
-            raft_state_bytes_max,
-        )
-    }
-
-    /// Like [`Harness::make_without_real_clock_latency`], but with this many groups instead of the
-    /// course's three.
-    pub fn with_groups(
-        sim: &Sim,
-        groups: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
-        let net = sim.network_with_virtual_latency(Latency::Slow);
-        Self::start_on_network(
-            sim,
-            net,
-            CONTROLLER_NAME_PREFIX,
-            groups,
-            unreliable,
-            raft_state_bytes_max,
-        )
-    }
-
-    /// Like `with_groups`, but starts no controller. Servers and clerks query the servers whose
-    /// names start with `asked`.
-    pub(crate) fn without_controller(
-        sim: &Sim,
-        asked: &'static str,
-        groups: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
-        let net = sim.network_with_virtual_latency(Latency::Slow);
-        Self::start_on_network(sim, net, asked, groups, unreliable, raft_state_bytes_max)
-    }
-
-    /// Starts the servers on a reliable network, and then makes it unreliable if requested.
-    fn start_on_network(
-        sim: &Sim,
-        net: Network,
-        asked: &'static str,
-        groups: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
+    /// Like `new`, but servers and clerks query the servers whose names start with `asked`. The
+    /// controller is started only if they query it.
+    pub(super) fn new_querying(sim: &Sim, asked: &'static str, settings: Settings) -> Self {
+        let Settings { groups, reliability, raft_state_bytes_max, .. } = settings;
+        let net = if settings.has_real_clock_latency {
+            sim.network_with_latency_on_both_clocks(Latency::Slow)
+        } else {
+            sim.network_with_virtual_latency(Latency::Slow)
+        };
         let ends = EndpointFactory::new(net.clone());
         let controller = match asked {
             CONTROLLER_NAME_PREFIX => start_controller::<S>(sim, &net, CONTROLLER_NAME_PREFIX),
@@ -181,7 +121,7 @@ impl<S: Solution> Harness<S> {
             .into_iter()
             .for_each(|group| config.register_restart_callback(group));
         config.all_group_indices().into_iter().for_each(|group| config.start_group(group));
-        config.shared.net.reliable(!unreliable);
+        config.shared.net.reliable(reliability == Reliability::Reliable);
         config
     }
 
@@ -366,6 +306,11 @@ impl<S: Solution> Harness<S> {
         self.shared.workload.lock().random_range(0..=most)
     }
 
+    /// Returns a uniformly distributed number in `0..bound`, like Go's `rand.Int() % bound`.
+    pub fn random_below(&self, bound: u64) -> u64 {
+        self.random_number_up_to(bound - 1)
+    }
+
     /// Returns a string of this length from the workload's random stream.
     pub fn random_string(&self, length: usize) -> String {
         const ALPHABET: &[u8; 64] =
@@ -379,9 +324,9 @@ impl<S: Solution> Harness<S> {
         self.shared.faults.lock().random_range(0..=most)
     }
 
-    /// Returns a pause of 0 to 899 ms from the faults' random stream.
+    /// Returns a pause of less than 900 ms from the faults' random stream.
     pub fn random_pause_duration(&self) -> Duration {
-        Duration::from_millis(self.random_number_for_faults(899))
+        Duration::from_millis(self.shared.faults.lock().random_range(0..900))
     }
 
     /// Prints the test's title from its row in `CASES`, and returns the harness.

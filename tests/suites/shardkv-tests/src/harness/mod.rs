@@ -8,5 +8,6 @@ pub(crate) mod config_extra;
 pub(crate) mod group;
 pub(crate) mod random_ops;
 pub(crate) mod script;
+pub(crate) mod settings;
 pub(crate) mod shard_observer;
 pub(crate) mod solution;

@@ -45,11 +45,11 @@ async fn run_random_operations<S: Solution>(cfg: Harness<S>, done: Arc<AtomicBoo
     cfg.sim().yield_randomly().await;
     let mut client = cfg.make_client().with_operation_log();
     while !done.load(Ordering::Acquire) {
-        let key = cfg.random_number_up_to(9).to_string();
+        let key = cfg.random_below(10).to_string();
         let value = cfg.random_string(5);
-        if cfg.random_number_up_to(999) < 500 {
+        if cfg.random_below(1000) < 500 {
             client.append(&key, &value).await;
-        } else if cfg.random_number_up_to(999) < 100 {
+        } else if cfg.random_below(1000) < 100 {
             client.put(&key, &value).await;
         } else {
             client.get(&key).await;

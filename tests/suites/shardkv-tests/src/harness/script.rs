@@ -15,8 +15,9 @@ use shardctrler_tests::{
 use simulator::{Lock, Sim};
 
 use super::{
-    config::{GROUP_COUNT, Harness},
+    config::Harness,
     group::{Group, SERVERS_PER_GROUP},
+    settings::Settings,
     solution::{ConfigurationOf, RegisteredSolution, Solution},
 };
 
@@ -39,29 +40,9 @@ pub struct Script<S> {
 
 impl<S: Solution> Script<S> {
     /// Starts all groups and prints the test's title. The list holds only configuration 0, in which
-    /// all shards are unassigned.
-    pub fn start(
-        sim: &Sim,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> (Harness<S>, Self) {
-        Self::with_groups(sim, GROUP_COUNT, unreliable, raft_state_bytes_max)
-    }
-
-    /// Like `start`, but with this many groups, up to ten.
-    pub fn with_groups(
-        sim: &Sim,
-        groups: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> (Harness<S>, Self) {
-        let cfg = Harness::without_controller(
-            sim,
-            SCRIPTED_CONTROLLER_PREFIX,
-            groups,
-            unreliable,
-            raft_state_bytes_max,
-        );
+    /// all shards are unassigned. There may be up to ten groups.
+    pub fn start_with(sim: &Sim, settings: Settings) -> (Harness<S>, Self) {
+        let cfg = Harness::new_querying(sim, SCRIPTED_CONTROLLER_PREFIX, settings);
         let script = Self {
             list: Arc::new(Lock::new(vec![Configuration::default()])),
             solution: PhantomData,

@@ -5,13 +5,18 @@
 use std::time::Duration;
 
 use shardctrler_tests::common::{Config as Configuration, Gid, N_SHARDS};
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{
+    Case,
+    Reliability::{Reliable, Unreliable},
+    Sim, Symptom, cases,
+};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
 };
 
 use crate::{
+    Settings,
     harness::{
         appenders::AppenderSettings,
         client::{Client, ExpectedValues, join_first_group_and_put_ten_keys},
@@ -41,7 +46,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: a group serves its own shards, and no others.
 /// Method: with one of two groups dead, half of the keys can be read.
 async fn static_shards(sim: Sim) {
-    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     cfg.join(&[1]).await;
@@ -105,7 +110,7 @@ async fn count_gets_that_complete(
 /// Goal: shards move to a group that joins and away from a group that leaves, which may then be
 /// shut down.
 async fn join_leave(sim: Sim) {
-    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(Reliable)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     values.verify_all_keys(&mut ck).await;
     cfg.join(&[1]).await;
@@ -124,7 +129,7 @@ async fn join_leave(sim: Sim) {
 /// Goal: snapshots contain all necessary state, and logs stay short even in idle groups.
 async fn snapshot(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, false, Some(1000)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Reliable).with_maxraftstate(1000)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     let mut values = ExpectedValues::put_random_values(&cfg, &mut ck, 30, 20).await;
@@ -152,7 +157,7 @@ async fn snapshot(sim: Sim) {
 /// so that every majority then includes a server that was down.
 async fn servers_miss_config_changes(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, false, Some(1000)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Reliable).with_maxraftstate(1000)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     let mut values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 20).await;
@@ -181,7 +186,7 @@ async fn servers_miss_config_changes(sim: Sim) {
 /// Goal: no append is lost or duplicated while groups join, leave, and all crash briefly.
 async fn concurrent_1(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Reliable).with_maxraftstate(100)).begin_with_test_title();
     let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     let appenders = AppenderSettings { length: 5, pause: Some(ms(10)), made_by_main: false }
         .start(&cfg, values);
@@ -215,7 +220,7 @@ async fn concurrent_1(sim: Sim) {
 /// that it needs from groups that are ahead of it.
 /// Method: groups join and leave with long pauses in between, and take no snapshots.
 async fn concurrent_2(sim: Sim) {
-    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client();
     // The order of these joins is deliberate.
     cfg.join(&[1]).await;
@@ -251,7 +256,8 @@ async fn concurrent_2(sim: Sim) {
 /// Method: for twelve seconds, all groups crash at random moments after a change, and restart at
 /// once.
 async fn concurrent_3(sim: Sim) {
-    let cfg = Config::make(&sim, false, Some(300)).begin_with_test_title();
+    let settings = Settings::new(Reliable).with_maxraftstate(300).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 1).await;
@@ -280,7 +286,7 @@ async fn concurrent_3(sim: Sim) {
 /// other.
 async fn unreliable_1(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, true, Some(100)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Unreliable).with_maxraftstate(100)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     cfg.join(&[1]).await;
     cfg.join(&[2]).await;
@@ -315,7 +321,8 @@ async fn join_and_leave_groups(cfg: &Config) {
 
 /// Goal: the session table moves with the shards, and is not overwritten on the way.
 async fn unreliable_2(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(100)).begin_with_test_title();
+    let settings = Settings::new(Unreliable).with_maxraftstate(100).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     let appenders =
         AppenderSettings { length: 5, pause: None, made_by_main: false }.start(&cfg, values);
@@ -328,7 +335,8 @@ async fn unreliable_2(sim: Sim) {
 
 /// Goal: the history of all clients and all keys is linearizable across shard transfers.
 async fn unreliable_3(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(100)).begin_with_test_title();
+    let settings = Settings::new(Unreliable).with_maxraftstate(100).with_real_clock_latency();
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut ck = cfg.make_client().with_operation_log();
     cfg.join(&[0]).await;
     ExpectedValues::put_random_values(&cfg, &mut ck, 10, 5).await;
@@ -352,7 +360,8 @@ async fn challenge_1_delete(sim: Sim) {
     const KEY_COUNT: usize = 30;
     const VALUE_LENGTH: usize = 1000;
     // A limit of 1 forces a snapshot after every entry.
-    let cfg = Config::make_without_real_clock_latency(&sim, false, Some(1)).begin_with_test_title();
+    let settings = Settings::new(Reliable).with_maxraftstate(1);
+    let cfg = Config::new(&sim, settings).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     let values = ExpectedValues::put_random_values(&cfg, &mut ck, KEY_COUNT, VALUE_LENGTH).await;
@@ -437,7 +446,7 @@ async fn read_and_write_owned_shards(
 /// stops serving, the test hangs.
 async fn challenge_2_unaffected(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, true, Some(100)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Unreliable).with_maxraftstate(100)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     put_under_all_keys(&mut ck, "100").await;
@@ -467,7 +476,7 @@ async fn challenge_2_unaffected(sim: Sim) {
 /// Method: two groups leave, and one of them is down.
 async fn challenge_2_partial(sim: Sim) {
     let cfg =
-        Config::make_without_real_clock_latency(&sim, true, Some(100)).begin_with_test_title();
+        Config::new(&sim, Settings::new(Unreliable).with_maxraftstate(100)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1, 2]).await;
     // Give the implementation time to reconfigure.

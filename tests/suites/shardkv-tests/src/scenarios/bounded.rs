@@ -3,9 +3,12 @@
 
 use std::time::Duration;
 
-use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, Symptom, cases};
 
-use crate::harness::{config::Config, script::ScriptedController};
+use crate::{
+    Settings,
+    harness::{config::Config, script::ScriptedController},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" World "TestWorldHandOver4B" shard_transfer_4b "Test: a short run for `lab explore`, in which a shard moves to another group (4B)";
@@ -25,7 +28,8 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Method: two groups follow a list of configurations. A client appends while all shards move from
 /// one group to the other.
 async fn shard_transfer_4b(sim: Sim) {
-    let (cfg, script) = ScriptedController::with_groups(&sim, 2, false, None);
+    let settings = Settings::new(Reliable).with_groups(2);
+    let (cfg, script) = ScriptedController::start_with(&sim, settings);
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
@@ -40,7 +44,8 @@ async fn shard_transfer_4b(sim: Sim) {
 /// Method: all shards move to the other group, move back (possibly before they have arrived), and
 /// move once more. Logs are trimmed constantly.
 async fn shards_move_back_and_forth_4b(sim: Sim) {
-    let (cfg, script) = ScriptedController::with_groups(&sim, 2, false, Some(100));
+    let settings = Settings::new(Reliable).with_groups(2).with_maxraftstate(100);
+    let (cfg, script) = ScriptedController::start_with(&sim, settings);
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
@@ -59,7 +64,8 @@ async fn shards_move_back_and_forth_4b(sim: Sim) {
 /// shard that no group expects, or expects one that no group sends. Finally the shards move to the
 /// second group, whose failure would otherwise go unnoticed.
 async fn shards_pass_through_intermediate_group_4b(sim: Sim) {
-    let (cfg, script) = ScriptedController::with_groups(&sim, 3, false, None);
+    let settings = Settings::new(Reliable).with_groups(3);
+    let (cfg, script) = ScriptedController::start_with(&sim, settings);
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;

@@ -3,9 +3,12 @@
 
 use clients::play::{Call, PendingCalls};
 use linearizability::kv::Op;
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{client::Client, config::Config};
+use crate::{
+    Settings,
+    harness::{client::Client, config::Config},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestPlay4B" play_4b "Test: an interactive cluster for `lab play` (4B)";
@@ -14,7 +17,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: the clients' history is linearizable under any schedule.
 /// Method: two groups get no requests except those in the schedule.
 async fn play_4b(sim: Sim) {
-    let cfg = Config::with_groups(&sim, 2, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(Reliable).with_groups(2)).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
     let unanswered = PendingCalls::new(cfg.operation_log());
     for (number, (_, calls)) in sim.scheduled_calls_by_client().into_iter().enumerate() {

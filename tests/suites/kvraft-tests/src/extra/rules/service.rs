@@ -3,13 +3,14 @@
 use std::{pin::pin, time::Duration};
 
 use clients::{Story, wait_until};
-use simulator::{Case, Sim, cases};
+use labrpc::Latency;
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::stage::{
     ALL, FILLER_KEY, KEY, LONG_WATCH_TIME, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others,
 };
-use crate::{harness::config::Config, official::generic::RECOVERY_TIMEOUT};
+use crate::{Settings, harness::config::Config, official::generic::RECOVERY_TIMEOUT};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestPutReachesLog3A" put_reaches_log_3a "Test: a Put reaches Raft's log (3A)";
@@ -299,7 +300,7 @@ async fn retry_at_new_leader_3a(sim: Sim) {
 /// Error: Raft sends a new entry only with the next heartbeat, or the clerk pauses in every call.
 async fn quick_operations_3a(sim: Sim) {
     const OPERATION_TIME_MAX: Duration = Duration::from_nanos(33_333_333);
-    let cfg = Config::start_on_network(&sim, sim.create_network(), ALL.len(), false, None);
+    let cfg = Config::new(&sim, Settings::new(ALL.len(), Reliable).with_latency(Latency::Jitter));
     let (cfg, story) = (cfg.begin_with_test_title(), Story::new(&sim));
     let mut client = cfg.make_client(&ALL);
     story.complete("The first Get", client.get(KEY)).await;

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use clients::{Story, wait_until};
-use simulator::Sim;
+use simulator::{Reliability::Reliable, Sim};
 use tokio::{task::JoinHandle, time::sleep};
 
 use crate::{
+    Settings,
     harness::{client::Client, config::Config},
     official::generic::RECOVERY_TIMEOUT,
 };
@@ -40,7 +41,8 @@ impl Stage {
     /// Starts the servers, and waits until one of them has led for a second. The first milestones
     /// cannot handle a change of leader.
     pub(super) async fn start(sim: &Sim, raft_state_bytes_max: Option<usize>) -> Stage {
-        let cfg = Config::make_fast(sim, ALL.len(), false, raft_state_bytes_max);
+        let settings = Settings::new(ALL.len(), Reliable).with_maxraftstate(raft_state_bytes_max);
+        let cfg = Config::new(sim, settings);
         let stage = Stage { cfg: cfg.begin_with_test_title(), story: Story::new(sim) };
         for _ in 0..10 {
             let leader = stage.leader().await;

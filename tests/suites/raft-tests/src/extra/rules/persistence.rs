@@ -2,16 +2,19 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 use trace::invariants::{NEVER_GOES_BACK, PERSISTED_BEFORE_ANSWERED};
 
 use super::election::{
     RESTART_INTERVAL_MS, check_second_candidate_loses, hold_vote_request, judge_second_vote,
 };
-use crate::harness::{
-    config::Config,
-    script::{CATCH_UP_MS, COMMIT_MS, ELECTION_MS, ROUND_TRIP_MS},
+use crate::{
+    Settings,
+    harness::{
+        config::Config,
+        script::{CATCH_UP_MS, COMMIT_MS, ELECTION_MS, ROUND_TRIP_MS},
+    },
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -164,7 +167,8 @@ async fn learn_term_from_reply(cfg: &Config, [behind, ahead]: [usize; 2]) {
 async fn long_conflict_is_skipped_2c(sim: Sim) {
     const ENTRIES: usize = 80;
     const REQUESTS_MAX: u64 = 60;
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
+    let cfg =
+        Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title().without_long_delays();
     let first_conflict = cfg.one(cfg.random_command(), 3, true).await + 1;
     let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     let others = [1, 2].map(|k| (old + k) % 3);

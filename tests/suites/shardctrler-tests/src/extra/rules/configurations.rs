@@ -3,11 +3,12 @@
 use std::{pin::pin, time::Duration};
 
 use clients::{Story, wait_until};
-use simulator::{Case, RuleGuard, Sim, Slow, SlowPeers, SlowRound, cases};
+use simulator::{Case, Reliability::Reliable, RuleGuard, Sim, Slow, SlowPeers, SlowRound, cases};
 use tokio::time::{sleep, timeout};
 
 use self::Change::{Join, Leave, Move};
 use crate::{
+    Settings,
     extra::{fewest_moves, moved_shards},
     harness::{
         client::{Client, Groups, group_with_gid_prefixed_servers},
@@ -61,7 +62,7 @@ struct Stage {
 
 impl Stage {
     fn start(sim: &Sim) -> Stage {
-        let cfg = Config::make(sim, ALL.len(), false).begin_with_test_title();
+        let cfg = Config::new(sim, Settings::new(ALL.len(), Reliable)).begin_with_test_title();
         let client = cfg.make_client(&ALL);
         Stage { cfg, story: Story::new(sim), client, newest: ShardConfig::default() }
     }

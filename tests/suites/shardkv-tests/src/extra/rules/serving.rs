@@ -1,7 +1,7 @@
 //! Checks of which group serves a shard. They pass before any data moves between groups.
 
 use clients::{Story, wait_until};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::{
     task::JoinSet,
     time::{sleep, timeout},
@@ -9,7 +9,7 @@ use tokio::{
 
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
-    RegisteredSolution,
+    RegisteredSolution, Settings,
     harness::{
         config::{Config, start_controller},
         group::{Delayed, SERVERS_PER_GROUP},
@@ -34,7 +34,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// key in each shard.
 /// Error: the clerk does not ask the controller again while the shard has no owner.
 async fn one_group_4b(sim: Sim) {
-    let cfg = Config::with_groups(&sim, 1, false, None).begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(Reliable).with_groups(1)).begin_with_test_title();
     let (story, mut client) = (Story::new(&sim), cfg.make_client());
     story.complete("A Query", cfg.query_newest_config()).await;
     let put = tokio::spawn(async move {

@@ -4,13 +4,14 @@ use std::{sync::Arc, time::Duration};
 
 use clients::{Story, wait_until};
 use shardctrler_tests::common::Gid;
-use simulator::Sim;
+use simulator::{Reliability::Reliable, Sim};
 use tokio::{
     task::JoinHandle,
     time::{sleep, timeout},
 };
 
 use crate::{
+    Settings,
     harness::{
         client::Client,
         config::Config,
@@ -52,7 +53,8 @@ impl Stage {
     /// Joins the groups in one configuration, so that no shard has to move, and sets each group's
     /// key to [`OLD`]. Also returns the client that did so, which knows that configuration.
     pub(super) async fn start(sim: &Sim, groups: usize, limit: Option<usize>) -> (Stage, Client) {
-        let cfg = Config::with_groups(sim, groups, false, limit).begin_with_test_title();
+        let settings = Settings::new(Reliable).with_groups(groups).with_maxraftstate(limit);
+        let cfg = Config::new(sim, settings).begin_with_test_title();
         let story = Story::new(sim);
         let config = story.complete("The first Join", cfg.join(&cfg.all_group_indices())).await;
         let (mut client, mut keys) = (cfg.make_client(), Vec::new());
