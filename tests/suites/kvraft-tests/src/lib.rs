@@ -23,12 +23,7 @@ mod scenarios;
 
 #[doc(hidden)]
 pub use compat::*;
-pub use harness::{
-    client::{Client, check_appends, text_to_append},
-    config::Harness,
-    settings::Settings,
-    solution::{Adapter, Clerk, KvSolution, RegisteredSolution, Solution, register},
-};
+pub use harness::*;
 pub use official::generic::{ELECTION_TIMEOUT, GenericTest, RECOVERY_TIMEOUT};
 
 use simulator::Case;

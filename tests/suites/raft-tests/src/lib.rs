@@ -24,22 +24,13 @@ mod scenarios;
 
 #[doc(hidden)]
 pub use compat::*;
-pub use harness::{
-    applier::{ServiceTiming, ServiceTimingByServer},
-    checks::CommitWaitOutcome,
-    churn::Submitters,
-    config::{ELECTION_TIMEOUT, Harness},
-    logs::{DeliveredCommands, Value},
-    settings::Settings,
-    solution::{RaftHandle, RaftServer, Solution},
-    waits::ELECTION_TIME_LIMIT,
-};
+pub use harness::*;
 
 use simulator::Case;
 
 /// Returns the tests of Raft, in the course's order, and makes them run on the solution `S`.
 pub fn cases_for<S: Solution>() -> Vec<Case> {
-    harness::solution::RegisteredSolution::register::<S>();
+    harness::RegisteredSolution::register::<S>();
     let cases = [official::cases(), extra::cases(), scenarios::cases(), fixtures::cases()].concat();
     let renamed = extra::renamed_extra_tests(&cases);
     [cases, renamed].concat()

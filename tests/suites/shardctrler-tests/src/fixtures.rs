@@ -2,9 +2,7 @@
 
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings, check_groups_and_balance, group_with_gid_prefixed_servers, harness::config::Config,
-};
+use crate::harness::{Config, Settings, check_groups_and_balance, group_with_gid_prefixed_servers};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Fixture "TestFixtureRestart4A" starting_a_running_server_restarts_it "Test (4A): living servers are started";

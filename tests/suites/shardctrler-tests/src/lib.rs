@@ -21,14 +21,7 @@ mod scenarios;
 #[doc(hidden)]
 pub use compat::*;
 pub use extra::{check_balanced_with_fewest_moves, make_random_change};
-pub use harness::{
-    checks::{check_groups_and_balance, check_same_config, check_servers},
-    client::{Client, Groups, group, group_with_gid_prefixed_servers},
-    common,
-    config::{Harness, start_server},
-    settings::Settings,
-    solution::{Adapter, Answer, Clerk, RegisteredSolution, RunningServers, Solution, register},
-};
+pub use harness::*;
 
 use simulator::Case;
 

@@ -6,11 +6,7 @@ use std::time::Duration;
 use simulator::{Case, Reliability::Reliable, Sim, Symptom, cases};
 use tokio::time::timeout;
 
-use crate::{
-    Settings,
-    harness::{config::Config, script::ScriptedController},
-    join_first_group_and_put_ten_keys,
-};
+use crate::harness::{Config, ScriptedController, Settings, join_first_group_and_put_ten_keys};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Fixture "TestFixtureRestart4B" starting_a_running_server_restarts_it "Test (4B): living servers are started";

@@ -23,19 +23,7 @@ mod scenarios;
 #[doc(hidden)]
 pub use compat::*;
 pub use extra::LARGE_SHARD_CASES;
-pub use harness::{
-    appenders::{AppenderSettings, Appenders},
-    client::{Client, ExpectedValues, join_first_group_and_put_ten_keys},
-    config::Harness,
-    group::{Group, SERVERS_PER_GROUP},
-    random_ops::RandomOpClients,
-    script::Script,
-    settings::Settings,
-    solution::{
-        Adapter, Clerk, ConfigurationLookup, ConfigurationOf, MakeEnd, Place, RegisteredSolution,
-        Solution, register,
-    },
-};
+pub use harness::*;
 
 use std::time::Duration;
 

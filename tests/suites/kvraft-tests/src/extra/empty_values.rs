@@ -3,7 +3,7 @@
 
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.

@@ -7,10 +7,7 @@ use clients::Story;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::sleep;
 
-use crate::{
-    Settings,
-    harness::{client::text_to_append, config::Config},
-};
+use crate::harness::{Config, Settings, text_to_append};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: copies of a request arrive after it was answered (3A)";

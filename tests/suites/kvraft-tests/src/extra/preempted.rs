@@ -4,10 +4,7 @@ use clients::PreemptedLeader;
 use labrpc::Latency;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{client::Client, config::Config},
-};
+use crate::harness::{Client, Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestPreemptedHandler3A" preempted_handler_3a "Test: a handler is preempted after Start() (3A)";

@@ -14,10 +14,7 @@ use simulator::{
 };
 use tokio::time::{Instant, sleep};
 
-use crate::{
-    Settings,
-    harness::{client::text_to_append, config::Config},
-};
+use crate::harness::{Config, Settings, text_to_append};
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.

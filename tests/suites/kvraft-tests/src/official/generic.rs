@@ -19,14 +19,7 @@ use simulator::{
 };
 use tokio::{task::JoinHandle, time::Instant};
 
-use crate::{
-    Settings,
-    harness::{
-        client::{check_appends, text_to_append},
-        config::{Config, Harness},
-        solution::Solution,
-    },
-};
+use crate::harness::{Config, Harness, Settings, Solution, check_appends, text_to_append};
 
 /// A server is expected to finish an election within about this time.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);

@@ -11,13 +11,7 @@ use simulator::{
 };
 
 use super::generic::{ELECTION_TIMEOUT, GenericTest, generic, run_speed_test};
-use crate::{
-    Settings,
-    harness::{
-        client::{check_appends, text_to_append},
-        config::Config,
-    },
-};
+use crate::harness::{Config, Settings, check_appends, text_to_append};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Official "TestBasic3A" basic_3a "Test: one client (3A)";

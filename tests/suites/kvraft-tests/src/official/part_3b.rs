@@ -7,7 +7,7 @@ use std::time::Duration;
 use simulator::{Case, Reliability::Reliable, Sim, Symptom, cases};
 
 use super::generic::{GenericTest, generic, run_speed_test};
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 /// The labs' `maxraftstate` in all tests of this part, in bytes.
 const RAFT_STATE_BYTES_MAX: Option<usize> = Some(1000);

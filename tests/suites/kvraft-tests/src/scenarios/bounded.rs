@@ -5,7 +5,7 @@ use labrpc::Latency;
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" World "TestWorldClients3A" clients_3a "Test: a short run for `lab explore`, with two clients (3A)";

@@ -5,10 +5,7 @@ use labrpc::Latency;
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{client::Client, config::Config},
-};
+use crate::harness::{Client, Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra slow "TestPlay3A" play_3a "Test: an interactive cluster for `lab play` (3A)";

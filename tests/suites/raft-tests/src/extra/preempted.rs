@@ -7,10 +7,7 @@
 use raft_storage::{Index, Term};
 use simulator::{Case, PreemptedCallOutcome, Preempter, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{checks::CommitWaitOutcome, config::Config, logs::Value},
-};
+use crate::harness::{CommitWaitOutcome, Config, Settings, Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestPreemptedStart2B" preempted_start_2b "Test (2B): Start() is preempted between two locks";

@@ -2,7 +2,7 @@
 
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestQuietLeader2A" idle_leader_keeps_its_role_2a "Test (2A): the leader keeps its role while nothing fails";

@@ -11,15 +11,7 @@ use labrpc::Faults;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::{task::JoinSet, time::Instant};
 
-use crate::{
-    Settings,
-    harness::{
-        applier::{ServiceTiming, ServiceTimingByServer},
-        checks::try_one,
-        config::Config,
-        logs::Value,
-    },
-};
+use crate::harness::{Config, ServiceTiming, ServiceTimingByServer, Settings, Value, try_one};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestRoughNetwork2B" faulty_network_2b "Test (2B): late and duplicated messages";

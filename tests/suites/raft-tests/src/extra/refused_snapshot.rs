@@ -3,10 +3,7 @@
 
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{applier::ServiceTiming, config::Config, script::CATCH_UP_MS},
-};
+use crate::harness::{CATCH_UP_MS, Config, ServiceTiming, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): the refusal of a snapshot arrives in a later term";

@@ -7,7 +7,7 @@
 use raft_storage::Term;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestRefusalSavesTerm2C" refusal_saves_term_2c "Test (2C): the term of a refused AppendEntries survives a crash";

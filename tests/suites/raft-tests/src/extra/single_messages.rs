@@ -7,13 +7,7 @@ use raft_storage::{Index, Term};
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
-use crate::{
-    Settings,
-    harness::{
-        config::{Config, ELECTION_TIMEOUT},
-        logs::Value,
-    },
-};
+use crate::harness::{Config, ELECTION_TIMEOUT, Settings, Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestNewerTermInAppendReply2A" newer_term_in_append_reply_2a "Test (2A): a leader learns of a newer term only from a reply";

@@ -3,10 +3,7 @@
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
-use crate::{
-    Settings,
-    harness::config::{Config, ELECTION_TIMEOUT},
-};
+use crate::harness::{Config, ELECTION_TIMEOUT, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestReplacedEntrySaved2C" replaced_entry_saved_2c "Test (2C): an entry that has replaced another one survives a crash";

@@ -19,10 +19,7 @@ use raft_storage::{Index, Term};
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::{
-    Settings,
-    harness::{checks::CommitWaitOutcome, config::Config, logs::Value},
-};
+use crate::harness::{CommitWaitOutcome, Config, Settings, Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Threaded on_real_clock "TestThreadedStarts2B" threaded_starts_2b "Test (2B): concurrent Start()s, on threads";

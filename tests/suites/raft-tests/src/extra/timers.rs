@@ -5,7 +5,7 @@ use std::time::Duration;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestVotePutsElectionOff2A" granting_vote_resets_election_timer_2a "Test (2A): granting a vote resets the election timer";

@@ -4,10 +4,7 @@
 
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::config::{Config, ELECTION_TIMEOUT},
-};
+use crate::harness::{Config, ELECTION_TIMEOUT, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Official "TestInitialElection2A" initial_election_2a "Test (2A): initial election";

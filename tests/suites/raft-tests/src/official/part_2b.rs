@@ -6,14 +6,7 @@ use raft_storage::{Index, Term};
 use rand::{RngExt, seq::IndexedRandom};
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{
-        checks::CommitWaitOutcome,
-        config::{Config, ELECTION_TIMEOUT},
-        logs::Value,
-    },
-};
+use crate::harness::{CommitWaitOutcome, Config, ELECTION_TIMEOUT, Settings, Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Official "TestBasicAgree2B" basic_agree_2b "Test (2B): basic agreement";

@@ -8,13 +8,7 @@ use simulator::{
     Sim, cases,
 };
 
-use crate::{
-    Settings,
-    harness::{
-        churn::Submitters,
-        config::{Config, ELECTION_TIMEOUT},
-    },
-};
+use crate::harness::{Config, ELECTION_TIMEOUT, Settings, Submitters};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Official "TestPersist12C" persist1_2c "Test (2C): basic persistence";

@@ -8,10 +8,7 @@ use simulator::{
     Sim, cases,
 };
 
-use crate::{
-    Settings,
-    harness::{config::Config, logs::Value},
-};
+use crate::harness::{Config, Settings, Value};
 
 /// With snapshots every ten entries, the Raft state must stay below this many bytes. Legitimate
 /// states hold about a dozen entries of some twenty bytes; a log that is never trimmed reaches

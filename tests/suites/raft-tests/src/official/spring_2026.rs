@@ -33,10 +33,7 @@ use super::{
         snapshot_install_unreliable_2d as snapshot_install_unreliable_3d,
     },
 };
-use crate::{
-    Settings,
-    harness::config::{Config, ELECTION_TIMEOUT},
-};
+use crate::harness::{Config, ELECTION_TIMEOUT, Settings};
 
 /// The part under which these tests are registered.
 pub(crate) const PART: &str = "raft1";

@@ -11,13 +11,8 @@ use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 use tokio::time::sleep;
 
 use crate::{
-    Settings,
     extra::check_all_servers_agree,
-    harness::{
-        applier::{ServiceTiming, ServiceTimingByServer},
-        config::Config,
-        waits::ELECTION_TIME_LIMIT,
-    },
+    harness::{Config, ELECTION_TIME_LIMIT, ServiceTiming, ServiceTimingByServer, Settings},
 };
 
 pub(super) const CASES: &[Case] = cases! {

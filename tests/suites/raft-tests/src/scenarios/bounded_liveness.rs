@@ -12,13 +12,7 @@ use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
 use super::bounded::SERVER_COUNT;
-use crate::{
-    Settings,
-    harness::{
-        applier::{ServiceTiming, ServiceTimingByServer},
-        config::Config,
-    },
-};
+use crate::harness::{Config, ServiceTiming, ServiceTimingByServer, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" World "TestWorldDeposed2A" late_messages_from_deposed_leader_2a "Test (2A): a short scenario for fault search: a new leader gets late messages";

@@ -9,7 +9,7 @@ use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::Instant;
 
 use super::log_questions::{check_commands_committed, status, submit_to_leader};
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Scenario "ScenarioTwoLeaders" two_leaders "Scenario: two leaders at the same time";

@@ -9,10 +9,7 @@ use std::ops::RangeInclusive;
 use raft_storage::{Index, Term, status::Status};
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{config::Config, logs::Value},
-};
+use crate::harness::{Config, Settings, Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Scenario "ScenarioCommitPrefix" committing_an_entry_commits_earlier_entries "Scenario: committing an entry commits all earlier ones";

@@ -2,10 +2,7 @@
 
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{config::Config, logs::Value},
-};
+use crate::harness::{Config, Settings, Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra slow "TestPlay2A" play_2a "Test (2A): servers to play with";

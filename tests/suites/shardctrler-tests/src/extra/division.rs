@@ -5,12 +5,9 @@ use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 use super::{check_balanced_with_fewest_moves, moved_shards};
 use crate::{
-    Settings,
+    common::{Config as ShardConfig, Gid, N_SHARDS, NO_GROUP},
     harness::{
-        checks::check_groups_and_balance,
-        client::{Client, Groups, group_with_gid_prefixed_servers},
-        common::{Config as ShardConfig, Gid, N_SHARDS, NO_GROUP},
-        config::Config,
+        Client, Config, Groups, Settings, check_groups_and_balance, group_with_gid_prefixed_servers,
     },
 };
 

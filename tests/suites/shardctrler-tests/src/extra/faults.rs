@@ -18,11 +18,8 @@ use simulator::{
 };
 
 use crate::{
-    Settings,
-    harness::{
-        checks::check_groups_and_balance, client::group_with_gid_prefixed_servers, common::Gid,
-        config::Config,
-    },
+    common::Gid,
+    harness::{Config, Settings, check_groups_and_balance, group_with_gid_prefixed_servers},
 };
 
 pub(super) const CASES: &[Case] = cases! {

@@ -5,7 +5,7 @@ use rand::RngExt;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 use super::division::make_random_change;
-use crate::{Settings, harness::config::Config};
+use crate::harness::{Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestSameConfigsStrict4A" same_configs_4a "Test: all configurations are the same on every server (4A)";

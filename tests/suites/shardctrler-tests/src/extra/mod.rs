@@ -15,9 +15,9 @@ use simulator::{Case, Sim};
 
 pub use self::division::make_random_change;
 
-use crate::harness::{
-    checks::check_groups_and_balance,
+use crate::{
     common::{Config as ShardConfig, Gid, N_SHARDS, NO_GROUP},
+    harness::check_groups_and_balance,
 };
 
 pub(super) fn cases() -> Vec<Case> {

@@ -3,13 +3,7 @@
 use clients::PreemptedLeader;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{
-        client::{Client, group_with_gid_prefixed_servers},
-        config::Config,
-    },
-};
+use crate::harness::{Client, Config, Settings, group_with_gid_prefixed_servers};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestPreemptedHandler4A" preempted_handler_4a "Test: a handler is preempted after Start() (4A)";

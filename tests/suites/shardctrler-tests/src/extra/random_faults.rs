@@ -9,10 +9,7 @@ use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{sleep, timeout};
 
 use super::faults::{CLERK_COUNT, run_concurrent_config_changes};
-use crate::{
-    Settings,
-    harness::{checks::check_groups_and_balance, config::Config},
-};
+use crate::harness::{Config, Settings, check_groups_and_balance};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and duplicated requests, every change is made once (4A)";

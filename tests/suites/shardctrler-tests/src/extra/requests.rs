@@ -4,13 +4,8 @@ use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 use super::check_balanced_with_fewest_moves;
 use crate::{
-    Settings,
-    harness::{
-        checks::{check_same_config, check_servers},
-        client::group,
-        common::{Config as ShardConfig, NEWEST},
-        config::Config,
-    },
+    common::{Config as ShardConfig, NEWEST},
+    harness::{Config, Settings, check_same_config, check_servers, group},
 };
 
 pub(super) const CASES: &[Case] = cases! {

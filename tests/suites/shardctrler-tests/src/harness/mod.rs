@@ -1,8 +1,17 @@
 //! The harness, which runs the servers and clerks, injects faults, and checks configurations.
 
-pub(crate) mod checks;
-pub(crate) mod client;
+mod checks;
+mod client;
 pub mod common;
-pub(crate) mod config;
-pub(crate) mod settings;
-pub(crate) mod solution;
+mod config;
+mod settings;
+mod solution;
+
+pub(crate) use self::{checks::check_groups_1_to_10_gained_no_shards, config::Config};
+pub use self::{
+    checks::{check_groups_and_balance, check_same_config, check_servers},
+    client::{Client, Groups, group, group_with_gid_prefixed_servers},
+    config::{Harness, start_server},
+    settings::Settings,
+    solution::{Adapter, Answer, Clerk, RegisteredSolution, RunningServers, Solution, register},
+};

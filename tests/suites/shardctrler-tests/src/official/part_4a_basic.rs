@@ -5,15 +5,10 @@
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
 use crate::{
-    Settings,
+    common::{Config as ShardConfig, Gid, N_SHARDS},
     harness::{
-        checks::{
-            check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
-            check_servers,
-        },
-        client::{Client, group, group_with_gid_prefixed_servers},
-        common::{Config as ShardConfig, Gid, N_SHARDS},
-        config::Config,
+        Client, Config, Settings, check_groups_1_to_10_gained_no_shards, check_groups_and_balance,
+        check_same_config, check_servers, group, group_with_gid_prefixed_servers,
     },
 };
 

@@ -3,10 +3,7 @@
 
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{checks::check_groups_and_balance, client::group, config::Config},
-};
+use crate::harness::{Config, Settings, check_groups_and_balance, group};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" World "TestWorldChanges4A" concurrent_config_changes_4a "Test: a short run for `lab explore`, with a few configuration changes (4A)";

@@ -3,13 +3,7 @@
 
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{
-        client::{Client, group},
-        config::Config,
-    },
-};
+use crate::harness::{Client, Config, Settings, group};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra slow "TestPlay4A" play_4a "Test: an interactive cluster for `lab play` (4A)";

@@ -12,10 +12,7 @@ use protocol::Clock;
 use simulator::{Case, Reliability::Reliable, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{
-    Settings,
-    harness::{client::ExpectedValues, config::Config, solution::key2shard},
-};
+use crate::harness::{Config, ExpectedValues, Settings, key2shard};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestLatencyStrict4B" unaffected_shards_keep_low_latency "Test: operations on unaffected shards during a change";

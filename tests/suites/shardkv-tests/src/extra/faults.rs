@@ -13,14 +13,9 @@ use simulator::{
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    Settings,
     harness::{
-        appenders::AppenderSettings,
-        client::{ExpectedValues, join_first_group_and_put_ten_keys},
-        config::{CONTROLLER_NAME_PREFIX, Config},
-        group::SERVERS_PER_GROUP,
-        random_ops::RandomOpClients,
-        solution::key2shard,
+        AppenderSettings, CONTROLLER_NAME_PREFIX, Config, ExpectedValues, RandomOpClients,
+        SERVERS_PER_GROUP, Settings, join_first_group_and_put_ten_keys, key2shard,
     },
     ms,
 };

@@ -4,8 +4,7 @@ use simulator::{Case, Reliability::Unreliable, Sim, Symptom, cases};
 use tokio::time::sleep;
 
 use crate::{
-    Settings,
-    harness::{client::join_first_group_and_put_ten_keys, config::Config},
+    harness::{Config, Settings, join_first_group_and_put_ten_keys},
     ms,
 };
 

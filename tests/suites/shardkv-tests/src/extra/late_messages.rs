@@ -7,11 +7,7 @@ use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    Settings,
-    harness::{
-        config::Config, group::SERVERS_PER_GROUP, random_ops::RandomOpClients,
-        script::ScriptedController,
-    },
+    harness::{Config, RandomOpClients, SERVERS_PER_GROUP, ScriptedController, Settings},
     ms,
 };
 

@@ -7,10 +7,7 @@ use shardctrler_tests::common::NO_GROUP;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::{
-    Settings,
-    harness::{client::join_first_group_and_put_ten_keys, config::Config},
-};
+use crate::harness::{Config, Settings, join_first_group_and_put_ten_keys};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestNobodyStrict4B" all_groups_leave "Test: all groups leave, and the data stays";

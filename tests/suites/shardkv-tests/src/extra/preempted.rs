@@ -3,10 +3,7 @@
 use clients::PreemptedLeader;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{client::Client, config::Config},
-};
+use crate::harness::{Client, Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPreemptedHandler4B" preempted_handler_4b "Test: a handler is preempted after Start() (4B)";

@@ -7,10 +7,7 @@ use labrpc::Faults;
 use simulator::{Case, Reliability::Reliable, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{
-    Settings,
-    harness::{config::Config, group::SERVERS_PER_GROUP, random_ops::RandomOpClients},
-};
+use crate::harness::{Config, RandomOpClients, SERVERS_PER_GROUP, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and duplicated messages, crashes between saves";

@@ -1,5 +1,5 @@
 //! Tests in which a script moves the shards, so that Lab 4B can be tested without Lab 4A. See
-//! [`crate::harness::script`] for the script format.
+//! `harness/script.rs` for the script format.
 
 use std::{env, time::Duration};
 
@@ -10,13 +10,7 @@ use simulator::{
 };
 use tokio::time::sleep;
 
-use crate::{
-    Settings,
-    harness::{
-        appenders::AppenderSettings, client::ExpectedValues, config::Config,
-        script::ScriptedController,
-    },
-};
+use crate::harness::{AppenderSettings, Config, ExpectedValues, ScriptedController, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra white_box "TestTwoDirectionsScripted4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";

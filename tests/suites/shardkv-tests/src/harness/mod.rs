@@ -1,13 +1,33 @@
 //! The harness, which runs the controller, the groups and the clerks, and injects faults.
 
-pub(crate) mod agreement;
-pub(crate) mod appenders;
-pub(crate) mod client;
-pub(crate) mod config;
-pub(crate) mod config_extra;
-pub(crate) mod group;
-pub(crate) mod random_ops;
-pub(crate) mod script;
-pub(crate) mod settings;
-pub(crate) mod shard_observer;
-pub(crate) mod solution;
+mod agreement;
+mod appenders;
+mod client;
+mod config;
+mod config_extra;
+mod group;
+mod random_ops;
+mod script;
+mod settings;
+mod shard_observer;
+mod solution;
+
+pub use self::{
+    appenders::{AppenderSettings, Appenders},
+    client::{Client, ExpectedValues, join_first_group_and_put_ten_keys},
+    config::Harness,
+    group::{Group, SERVERS_PER_GROUP},
+    random_ops::RandomOpClients,
+    script::Script,
+    settings::Settings,
+    solution::{
+        Adapter, Clerk, ConfigurationLookup, ConfigurationOf, MakeEnd, Place, RegisteredSolution,
+        Solution, register,
+    },
+};
+pub(crate) use self::{
+    config::{CONTROLLER_NAME_PREFIX, Config, start_controller},
+    group::{Delayed, Traffic},
+    script::ScriptedController,
+    solution::key2shard,
+};

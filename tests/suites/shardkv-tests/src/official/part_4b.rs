@@ -16,13 +16,9 @@ use tokio::{
 };
 
 use crate::{
-    Settings,
     harness::{
-        appenders::AppenderSettings,
-        client::{Client, ExpectedValues, join_first_group_and_put_ten_keys},
-        config::{CONTROLLER_NAME_PREFIX, Config},
-        random_ops::RandomOpClients,
-        solution::key2shard,
+        AppenderSettings, CONTROLLER_NAME_PREFIX, Client, Config, ExpectedValues, RandomOpClients,
+        Settings, join_first_group_and_put_ten_keys, key2shard,
     },
     ms,
 };

@@ -5,10 +5,7 @@ use std::time::Duration;
 
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, Symptom, cases};
 
-use crate::{
-    Settings,
-    harness::{config::Config, script::ScriptedController},
-};
+use crate::harness::{Config, ScriptedController, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" World "TestWorldHandOver4B" shard_transfer_4b "Test: a short run for `lab explore`, in which a shard moves to another group (4B)";

@@ -5,10 +5,7 @@ use clients::play::{Call, PendingCalls};
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::{
-    Settings,
-    harness::{client::Client, config::Config},
-};
+use crate::harness::{Client, Config, Settings};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestPlay4B" play_4b "Test: an interactive cluster for `lab play` (4B)";

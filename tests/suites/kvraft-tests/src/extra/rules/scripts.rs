@@ -8,7 +8,7 @@ use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, cases};
 use tokio::time::sleep;
 
 use super::stage::{ALL, KEY, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others};
-use crate::harness::config::Config;
+use crate::harness::Config;
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestSlowServers3A" slow_servers_3a "Test: each message of a clerk takes ten seconds (3A)";

@@ -10,7 +10,10 @@ use tokio::time::{Instant, sleep, timeout};
 use super::stage::{
     ALL, FILLER_KEY, KEY, LONG_WATCH_TIME, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others,
 };
-use crate::{Settings, harness::config::Config, official::generic::RECOVERY_TIMEOUT};
+use crate::{
+    harness::{Config, Settings},
+    official::generic::RECOVERY_TIMEOUT,
+};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestPutReachesLog3A" put_reaches_log_3a "Test: a Put reaches Raft's log (3A)";

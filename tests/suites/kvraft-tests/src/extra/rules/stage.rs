@@ -7,8 +7,7 @@ use simulator::{Reliability::Reliable, Sim};
 use tokio::{task::JoinHandle, time::sleep};
 
 use crate::{
-    Settings,
-    harness::{client::Client, config::Config},
+    harness::{Client, Config, Settings},
     official::generic::RECOVERY_TIMEOUT,
 };
 

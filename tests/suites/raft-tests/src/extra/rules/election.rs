@@ -3,10 +3,7 @@
 use raft_storage::Term;
 use simulator::{Case, Sim, cases};
 
-use crate::harness::{
-    config::Config,
-    script::{ELECTION_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS},
-};
+use crate::harness::{Config, ELECTION_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS};
 
 pub(crate) const CASES: &[Case] = cases! {
     "2A" Extra "TestAsksForVotes2A" server_asks_for_votes_2a "Test (2A): a server asks for votes";

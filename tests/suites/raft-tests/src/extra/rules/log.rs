@@ -4,12 +4,8 @@ use simulator::{Case, Sim, cases};
 
 use super::election::NO_TERM_BEGUN;
 use crate::harness::{
-    config::Config,
-    script::{
-        CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HANG_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS,
-        TIMEOUT_MS,
-    },
-    snapshot_stage::{LARGE_PAYLOAD_BYTES, large_command},
+    CATCH_UP_MS, COMMIT_MS, Config, ELECTION_MS, HANG_MS, HEARTBEAT_MS, LARGE_PAYLOAD_BYTES,
+    POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS, large_command,
 };
 
 pub(crate) const CASES: &[Case] = cases! {

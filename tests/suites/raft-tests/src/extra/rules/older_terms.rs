@@ -8,9 +8,8 @@ use super::{
     snapshots::start_behind_snapshot,
 };
 use crate::harness::{
-    config::Config,
-    script::{ELECTION_MS, HEARTBEAT_MS, ROUND_TRIP_MS, TIMEOUT_MS},
-    snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
+    Config, ELECTION_MS, HEARTBEAT_MS, MEDIUM_PAYLOAD_BYTES, ROUND_TRIP_MS, TIMEOUT_MS,
+    large_command,
 };
 
 pub(crate) const CASES: &[Case] = cases! {

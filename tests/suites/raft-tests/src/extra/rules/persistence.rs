@@ -9,13 +9,7 @@ use trace::invariants::{NEVER_GOES_BACK, PERSISTED_BEFORE_ANSWERED};
 use super::election::{
     RESTART_INTERVAL_MS, check_second_candidate_loses, hold_vote_request, judge_second_vote,
 };
-use crate::{
-    Settings,
-    harness::{
-        config::Config,
-        script::{CATCH_UP_MS, COMMIT_MS, ELECTION_MS, ROUND_TRIP_MS},
-    },
-};
+use crate::harness::{CATCH_UP_MS, COMMIT_MS, Config, ELECTION_MS, ROUND_TRIP_MS, Settings};
 
 pub(crate) const CASES: &[Case] = cases! {
     "2C" Extra "TestTermSurvives2C" term_survives_crash_2c "Test (2C): the term survives a crash";

@@ -6,10 +6,7 @@
 use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, cases};
 
 use super::snapshots::commit_and_trim;
-use crate::harness::{
-    config::Config,
-    script::{CATCH_UP_MS, HEARTBEAT_MS, POLL_MS, TIMEOUT_MS},
-};
+use crate::harness::{CATCH_UP_MS, Config, HEARTBEAT_MS, POLL_MS, TIMEOUT_MS};
 
 pub(crate) const CASES: &[Case] = cases! {
     "2A" Extra "TestSlowElection2A" slow_election_2a "Test (2A): all messages take ten seconds";

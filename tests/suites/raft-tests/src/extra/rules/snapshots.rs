@@ -11,11 +11,8 @@ use super::log::{
 };
 use crate::{
     harness::{
-        config::Config,
-        script::{
-            CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HANG_MS, HEARTBEAT_MS, ROUND_TRIP_MS, TIMEOUT_MS,
-        },
-        snapshot_stage::large_command,
+        CATCH_UP_MS, COMMIT_MS, Config, ELECTION_MS, HANG_MS, HEARTBEAT_MS, ROUND_TRIP_MS,
+        TIMEOUT_MS, large_command,
     },
     official::part_2d::MAX_LOG_SIZE,
 };

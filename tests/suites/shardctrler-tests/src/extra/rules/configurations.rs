@@ -8,13 +8,9 @@ use tokio::time::{sleep, timeout};
 
 use self::Change::{Join, Leave, Move};
 use crate::{
-    Settings,
+    common::{Config as ShardConfig, ConfigNum, Gid, N_SHARDS, NEWEST},
     extra::{fewest_moves, moved_shards},
-    harness::{
-        client::{Client, Groups, group_with_gid_prefixed_servers},
-        common::{Config as ShardConfig, ConfigNum, Gid, N_SHARDS, NEWEST},
-        config::Config,
-    },
+    harness::{Client, Config, Groups, Settings, group_with_gid_prefixed_servers},
 };
 
 pub(crate) const CASES: &[Case] = cases! {

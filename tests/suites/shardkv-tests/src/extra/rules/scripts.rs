@@ -10,11 +10,7 @@ use super::{
     stage::{A, B, Call, OLD, REACTION_TIME, Stage},
 };
 use crate::{
-    harness::{
-        client::Client,
-        config::CONTROLLER_NAME_PREFIX,
-        group::{Delayed, SERVERS_PER_GROUP},
-    },
+    harness::{CONTROLLER_NAME_PREFIX, Client, Delayed, SERVERS_PER_GROUP},
     ms,
 };
 

@@ -9,11 +9,7 @@ use tokio::{
 
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
-    RegisteredSolution, Settings,
-    harness::{
-        config::{Config, start_controller},
-        group::{Delayed, SERVERS_PER_GROUP},
-    },
+    harness::{Config, Delayed, RegisteredSolution, SERVERS_PER_GROUP, Settings, start_controller},
     ms,
 };
 

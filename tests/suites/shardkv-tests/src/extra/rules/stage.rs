@@ -11,13 +11,7 @@ use tokio::{
 };
 
 use crate::{
-    Settings,
-    harness::{
-        client::Client,
-        config::Config,
-        group::{Delayed, SERVERS_PER_GROUP, Traffic},
-        solution::key2shard,
-    },
+    harness::{Client, Config, Delayed, SERVERS_PER_GROUP, Settings, Traffic, key2shard},
     ms,
 };
 

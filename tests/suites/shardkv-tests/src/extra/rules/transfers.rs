@@ -6,10 +6,7 @@ use tokio::time::sleep;
 
 use super::stage::{A, B, Call, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
-    harness::{
-        client::Client,
-        group::{Delayed, SERVERS_PER_GROUP},
-    },
+    harness::{Client, Delayed, SERVERS_PER_GROUP},
     ms,
 };
 
