@@ -13,18 +13,20 @@ pub(crate) const IMAGES_FOLDER: &str = "docs/src/img";
 type Chapter = (&'static str, &'static str, &'static str);
 
 /// The chapters in every handout.
-const COMMON_CHAPTERS: [Chapter; 11] = [
-    ("start", "Getting started", "the effort of each lab, updates, and platforms"),
+const COMMON_CHAPTERS: [Chapter; 13] = [
+    ("start", "Getting started", "the commands, the effort of each lab, and updates"),
     ("from-go", "From Go to Rust", "Go's idioms in Rust, and where `println!` prints"),
     ("rust-patterns", "Rust patterns", "timers, parallel requests, and waiting"),
     ("hand-in", "Handing in", "what to submit, and how it is graded"),
     ("debugging", "Debugging", "finding the cause of a failed run"),
+    ("reports", "Failure reports", "what each line of a report means"),
     ("network", "The network", "lost messages, virtual time, and replays"),
     ("trace", "Traces", "the events that a run records"),
     ("your-own-test", "Your own tests", "how to add a test"),
     ("commands", "Commands", "the targets of `make` and their variables"),
     ("glossary", "Glossary", "the terms that these pages use"),
     ("differences", "Differences", "where these labs differ from the course's"),
+    ("macos", "macOS", "the features that need Linux"),
 ];
 
 /// The chapter for labs that run in the simulator.

@@ -152,7 +152,7 @@ fn format_rule_table(rows: &[RuleResults]) -> String {
     }
     text += &(summary_line(rows) + "\n");
     if rows.iter().all(|row| matches!(row.state(), RuleState::Untested)) {
-        text += "no rule was tested, because no request was sent, or no request had the RPC fields of Figure 2: see docs/src/debugging.md\n";
+        text += "no rule was tested, because no request was sent, or no request had the RPC fields of Figure 2: see docs/src/reports.md#the-referee\n";
     }
     text
 }
