@@ -149,7 +149,8 @@ pub(crate) const JOBS: &[Milestone] = &[
         task: "If a map or reduce task has not been reported after ten seconds, give it to \
                another worker, but leave a task of five seconds alone. The first worker may still \
                finish, so a late, second or lost report must do no harm. A finished file must not \
-               be rewritten in place, on whichever file system the job runs.",
+               be rewritten in place, on whichever file system the job runs, and workers must not \
+               share a temporary file.",
         section: "reassign-a-task",
         rules: &[
             Rule {
@@ -182,6 +183,12 @@ pub(crate) const JOBS: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A finished file is never rewritten in place.",
                 tests: &["TestRepeatedMap", "TestRepeatedReduce"],
+            },
+            Rule {
+                id: "mr-own-temporary-file",
+                purpose: Purpose::Safety,
+                statement: "Two workers never write to the same temporary file.",
+                tests: &["TestTemporaryMapFile", "TestTemporaryReduceFile"],
             },
             Rule {
                 id: "mr-lost-report",

@@ -11,6 +11,7 @@ pub(crate) mod panic_verdict;
 pub(crate) mod panics;
 pub(crate) mod printed;
 pub(crate) mod process;
+pub(crate) mod renames;
 pub(crate) mod small_job;
 pub(crate) mod solution;
 pub(crate) mod started;

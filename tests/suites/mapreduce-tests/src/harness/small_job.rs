@@ -381,6 +381,11 @@ impl SmallJob {
         is_taken
     }
 
+    /// Pauses the coordinator for the rest of the test.
+    pub(crate) fn pause_coordinator(&self) {
+        self.coordinator.signal(Signal::SIGSTOP);
+    }
+
     /// Pauses a worker wherever it is, unless it has exited.
     pub(crate) fn pause(&mut self, worker: Worker) {
         if matches!(self.workers[worker.0], WorkerState::Running(_)) {

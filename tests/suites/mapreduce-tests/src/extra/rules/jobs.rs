@@ -356,11 +356,11 @@ async fn report_beside_waiting_worker(mut job: SmallJob, function: Function) {
 }
 
 /// Goal: a worker without a task waits while a map task is unfinished.
-/// Method: a worker is paused in the only map task. A second worker must not exit in the next three
-/// seconds. Then the first resumes, and the output must be correct.
+/// Method: a worker is paused in one of two map tasks. A second worker runs the other, and must not
+/// exit in the next three seconds. Then the first resumes, and the output must be correct.
 /// Error: reduce tasks start before all map tasks are reported, or an idle worker exits.
 async fn idle_worker(sim: Sim) {
-    leave_second_worker_idle(start_job(&sim, "idle worker", 1).await, Map).await;
+    leave_second_worker_idle(start_job(&sim, "idle worker", 2).await, Map).await;
 }
 
 /// Goal: a worker without a task waits while a reduce task is unfinished.

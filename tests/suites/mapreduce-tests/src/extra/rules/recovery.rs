@@ -1,13 +1,14 @@
 //! The checks of the rules for workers that are slow, hang or crash. They apply to any design, and
 //! bring about the races that the official tests reach only by chance.
 
-use std::time::Duration;
+use std::{fs::File, time::Duration};
 
 use simulator::{Case, Sim, cases};
 
 use crate::harness::{
     finished_files::FinishedFiles,
     lossy_link::LossyLink,
+    renames::Renames,
     small_job::{
         Function::{self, Map, Reduce},
         JOB_TIME_MAX, ONE_WORD, REASSIGNMENT_TIME_MAX, STEP_TIME_MAX, SmallJob, TASK_TIMEOUT,
@@ -27,6 +28,8 @@ pub(crate) const CASES: &[Case] = cases! {
     "1" Extra slow "second map report" second_map_report "*** Starting second map report test.";
     "1" Extra slow "repeated map" repeated_map "*** Starting repeated map test.";
     "1" Extra "repeated reduce" repeated_reduce "*** Starting repeated reduce test.";
+    "1" Extra slow "temporary map file" temporary_map_file "*** Starting temporary map file test.";
+    "1" Extra slow "temporary reduce file" temporary_reduce_file "*** Starting temporary reduce file test.";
     "1" Extra slow "lost map report" lost_map_report "*** Starting lost map report test.";
     "1" Extra slow "lost reduce report" lost_reduce_report "*** Starting lost reduce report test.";
     "1" Extra slow "two crashes" two_crashes "*** Starting two crashes test.";
@@ -42,6 +45,8 @@ pub(crate) const CASES: &[Case] = cases! {
     "mr" Extra slow "TestSecondMapReport" second_map_report "";
     "mr" Extra slow "TestRepeatedMap" repeated_map "";
     "mr" Extra "TestRepeatedReduce" repeated_reduce "";
+    "mr" Extra slow "TestTemporaryMapFile" temporary_map_file "";
+    "mr" Extra slow "TestTemporaryReduceFile" temporary_reduce_file "";
     "mr" Extra slow "TestLostMapReport" lost_map_report "";
     "mr" Extra slow "TestLostReduceReport" lost_reduce_report "";
     "mr" Extra slow "TestTwoCrashes" two_crashes "";
@@ -332,6 +337,59 @@ fn check_not_rewritten(job: &SmallJob, files: FinishedFiles) {
             name.display()
         ));
     }
+}
+
+/// Goal: two workers of one map task never write to the same temporary file.
+/// Method: both are paused in that task. One finishes, and the test puts empty files at the names
+/// that it has renamed, as if it were still writing. The other must not write to those files.
+/// Error: the temporary name is a constant, or depends only on the task.
+async fn temporary_map_file(sim: Sim) {
+    share_task(&sim, "temporary map file", Map).await;
+}
+
+/// Goal: two workers of one reduce task never write to the same temporary file.
+/// Method: both are paused in that task. One finishes, and the test puts an empty file at the name
+/// that it has renamed, as if it were still writing. The other must not write to that file.
+/// Error: the temporary name is a constant, or depends only on the task.
+async fn temporary_reduce_file(sim: Sim) {
+    share_task(&sim, "temporary reduce file", Reduce).await;
+}
+
+async fn share_task(sim: &Sim, name: &'static str, function: Function) {
+    let mut job = SmallJob::start(sim, name, &ONE_WORD, Timeout::Short).await;
+    let first = job.start_paused_worker(function).await;
+    job.tell(format!("Another worker should get that {function} task after ten seconds."));
+    let second = job.start_paused_worker_within(REASSIGNMENT_TIME_MAX, function).await;
+    // From now on only one process runs at a time, so it is known who has touched a file.
+    job.pause_coordinator();
+    let folder = job.rig.working_directory();
+    let mut renames = Renames::watch(&folder).unwrap_or_else(|error| {
+        sim.skip_for_design(format!("the test cannot watch for renamed files: {error}"))
+    });
+    job.resume(second);
+    if !job.wait_until(WATCH_TIME, |_| !renames.old_paths().is_empty()).await {
+        sim.skip_for_design("the test saw your worker rename no file");
+    }
+    job.wait_until_idle().await;
+    job.pause(second);
+    // Equal names alone prove nothing, because a worker may pass over a file that exists or is
+    // locked.
+    let create = |path| Some((path, File::create_new(path).ok()?));
+    let unfinished: Vec<_> = renames.old_paths().iter().filter_map(create).collect();
+    unfinished.iter().for_each(|(_, file)| drop(file.try_lock()));
+    job.resume(first);
+    job.wait_until_idle().await;
+    let _judging = sim.judge_rule();
+    let is_written = |file: &File| file.metadata().is_ok_and(|metadata| metadata.len() > 0);
+    if let Some((path, _)) = unfinished.iter().find(|(_, file)| is_written(file)) {
+        job.retell(format!("Workers 1 and 2 had the same {function} task."));
+        job.fail(format!(
+            "Worker 2 used the temporary file `{}`. The test put a file there again, as if worker \
+             2 were still writing, and worker 1 wrote to it.",
+            path.strip_prefix(&folder).unwrap_or(path).display()
+        ));
+    }
+    job.pass();
 }
 
 /// Goal: a map task can be repeated after a worker has written its files.
