@@ -409,3 +409,23 @@ fn a_finished_job_does_not_resume_with_the_results_of_another_job() {
     run_word_count_job(job).expect("the job succeeds");
     assert_eq!(result_lines(&place), WORD_COUNTS);
 }
+
+/// A process that is being started has a copy of every open file, so closing the original alone
+/// would not release the lock on the directory.
+#[test]
+fn a_finished_job_unlocks_its_directory_while_processes_are_being_started() {
+    let _directory = JobDirectory::new();
+    let runtime = command::runtime().expect("a runtime");
+    let starter =
+        std::thread::spawn(|| (0..300).try_for_each(|_| Command::new("true").status().map(drop)));
+    let mut refused = 0;
+    while !starter.is_finished() {
+        // This job ends right after it has locked the directory.
+        let options =
+            coordinator::Options { files: vec!["missing".into()], ..coordinator_options(1) };
+        let error = runtime.block_on(coordinator::run(options)).expect_err("it has no input");
+        refused += usize::from(error.to_string().contains("another coordinator"));
+    }
+    starter.join().expect("no panic").expect("`true` can be started");
+    assert_eq!(refused, 0);
+}

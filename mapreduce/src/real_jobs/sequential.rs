@@ -24,14 +24,7 @@ use crate::{
 /// Fails if another job is running in this directory, if an input cannot be read or would be
 /// overwritten by the result, or if the result cannot be written.
 pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
-    let lock = workplace::lock_directory()?;
-    let result = run_in_locked_directory(app, files);
-    // Closing the file would not release the lock while another thread is starting a process.
-    lock.unlock().context("cannot unlock the working directory")?;
-    result
-}
-
-fn run_in_locked_directory(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
+    let _lock = workplace::lock_directory()?;
     // Do not use the combiner, because this is the reference implementation.
     let mut collector = Collector::new(app, false);
     let inputs = files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;

@@ -163,13 +163,23 @@ impl Workplace {
     }
 }
 
+/// The lock on the working directory, which is held until this value is dropped.
+pub(crate) struct DirectoryLock(File);
+
+impl Drop for DirectoryLock {
+    fn drop(&mut self) {
+        // Closing the file would not release the lock while another thread is starting a process.
+        self.0.unlock().ok();
+    }
+}
+
 /// Locks the working directory, because two jobs there would overwrite each other's files.
 /// The lock is on the directory itself, so it leaves no file behind, and it is released when the
 /// process exits.
-pub(crate) fn lock_directory() -> Result<File> {
+pub(crate) fn lock_directory() -> Result<DirectoryLock> {
     let lock = File::open(".").context("cannot open the working directory")?;
     match lock.try_lock() {
-        Ok(()) => Ok(lock),
+        Ok(()) => Ok(DirectoryLock(lock)),
         Err(TryLockError::WouldBlock) => {
             bail!("mrsequential or another coordinator is at work in this directory")
         }
