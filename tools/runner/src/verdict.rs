@@ -15,6 +15,9 @@ use crate::{
 /// Longest line a run may send. Without a limit, a broken run could fill our memory.
 const LINE_BYTES_MAX: usize = 16 << 20;
 
+/// The end of a failure's message, if the run has also sent a result that is not authentic.
+const FORGERY_NOTE: &str = "; it sent a forged result";
+
 /// How the process of a run ended.
 pub(crate) enum ProcessExit {
     /// It exited by itself, or was killed by a signal from another process.
@@ -140,7 +143,7 @@ impl ReceivedMessages {
             self.sudden_end.unwrap_or(SuddenEnd { seconds, places: Vec::new() });
         let running =
             self.begun.filter(|title| self.sections.last().is_none_or(|last| last.title != *title));
-        let message = if self.forged { message + "; it sent a forged result" } else { message };
+        let message = if self.forged { message + FORGERY_NOTE } else { message };
         let step =
             running.map(|title| title_line(&title).trim_end().to_owned()).unwrap_or_default();
         let failure = Failure { step, places, ..Failure::new(kind, message, seconds) };
@@ -168,11 +171,15 @@ pub(crate) fn final_run_record(
     }
     let mut record = verified_record(spec, inbox, exit, wall);
     if let Some(failure) = &mut record.failure {
-        // In an isolated run, the process that died may be that of a server.
+        // The code can print anything, but the runtime always aborts after its report.
+        let has_aborted = matches!(exit, ProcessExit::Ended(Ok(it)) if sudden_end::is_abort(*it))
+            || sudden_end::reports_abort_of_child(&failure.message);
         if failure.kind == FailureKind::Died
+            && has_aborted
             && let Some(error) = sudden_end::describe_runtime_error(printed)
         {
-            failure.message = error;
+            let is_forged = failure.message.ends_with(FORGERY_NOTE);
+            failure.message = if is_forged { error + FORGERY_NOTE } else { error };
         }
         let before_test_started = failure.kind == FailureKind::Machine;
         let text = format!("{}\n{printed}", failure.message);
@@ -439,5 +446,36 @@ mod tests {
         assert_eq!(inbox.receive(second, &spec).len(), 1);
         let record = final_run_record(&spec, inbox, &exit_with_raw_status(6), "", WALL_TIME);
         assert_eq!(record.failure.map(|failure| failure.step).as_deref(), Some("Test: x ..."));
+    }
+
+    #[test]
+    fn a_printed_stack_overflow_explains_only_an_abort() {
+        let message_of = |sent: &[RunMessage], raw_status| {
+            let (spec, mut inbox) = (spec(), ReceivedMessages::default());
+            for message in [RunMessage::Alive].iter().chain(sent) {
+                inbox.receive(&message.to_line(), &spec);
+            }
+            let printed = "thread 'test' (7) has overflowed its stack\n";
+            let exit = exit_with_raw_status(raw_status);
+            let record = final_run_record(&spec, inbox, &exit, printed, WALL_TIME);
+            record.failure.expect("it has failed").message
+        };
+        assert!(message_of(&[], 6).starts_with("stack overflow"));
+        for (raw_status, expected) in [(0, "exit(0)"), (134 << 8, "exit(134)"), (9, "SIGKILL")] {
+            let message = message_of(&[], raw_status);
+            assert!(message.contains(expected), "{message}");
+        }
+        let forged = message_of(&[result_message(|record| record.seed = 8)], 6);
+        assert!(forged.starts_with("stack overflow") && forged.ends_with("a forged result"));
+        // In an isolated run or a search, the run reports the end of another process.
+        for (reported, is_overflow) in [
+            ("a server is gone: the code aborted the process, as `abort` does", true),
+            ("the process that tried this schedule was killed by signal 6", true),
+            ("a server is gone: the process exited, as `std::process::exit(0)` does", false),
+        ] {
+            let failure = Failure::new(FailureKind::Died, reported.to_owned(), 0.0);
+            let message = message_of(&[result_message(|it| it.failure = Some(failure))], 0);
+            assert_eq!(message.starts_with("stack overflow"), is_overflow, "{message}");
+        }
     }
 }

@@ -37,7 +37,9 @@ fn allocating_a_hundred_gigabytes_ends_the_run() {
 
 #[test]
 fn a_stack_overflow_ends_one_run() {
-    assert_all_failed(&GradingFixture::with_misbehaving_raft("recurse").grade(), "died");
+    let grade = GradingFixture::with_misbehaving_raft("recurse").grade();
+    assert_all_failed(&grade, "died");
+    assert!(first_failure_message(&grade).starts_with("stack overflow"), "{grade:#}");
 }
 
 #[test]
