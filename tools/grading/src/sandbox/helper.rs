@@ -3,12 +3,14 @@
 //! A new PID namespace applies only to child processes, so the helper forks after it has created
 //! the namespaces. The parent only waits. The child is the first process in them. When it exits,
 //! the kernel kills all remaining processes in the namespace, however they have detached
-//! themselves.
+//! themselves. Such a first process ignores its own signals, so if the program is killed, the child
+//! sends the signal's number to the parent through a pipe.
 
 use std::{
     env,
     ffi::{OsStr, OsString},
-    fs, io,
+    fs,
+    io::{self, Read, Write},
     os::fd::RawFd,
     process::{Command, exit},
     thread,
@@ -16,7 +18,7 @@ use std::{
 
 use nix::{
     sys::{
-        signal::{Signal, raise},
+        signal::{self, SigHandler, Signal, raise},
         wait::{WaitStatus, waitpid},
     },
     unistd::{Pid, close},
@@ -29,13 +31,21 @@ use super::{SETUP_FAILURE_MESSAGE, Sandbox, limits, probe};
 pub(super) const PROBE_ARGUMENT: &str = "__probe";
 /// The exit status if the helper itself fails. Shells use it for a program that cannot be started.
 const NOT_STARTED_EXIT_CODE: i32 = 126;
-/// A program that is killed by signal N is reported with this exit code plus N.
+/// A helper that cannot raise signal N exits with this code plus N, as shells do.
 const SIGNAL_EXIT_CODE_BASE: i32 = 128;
+
+/// How a process has ended.
+#[derive(Clone, Copy)]
+enum Ending {
+    Exited(i32),
+    Killed(Signal),
+}
 
 /// The entry point of the sandbox helper. Does not return.
 pub(crate) fn main() -> ! {
     match enter_sandbox_and_run_program() {
-        Ok(code) => exit_with_code_or_signal(code),
+        Ok(Ending::Exited(code)) => exit(code),
+        Ok(Ending::Killed(signal)) => die_from(signal),
         Err(error) => {
             eprintln!("{SETUP_FAILURE_MESSAGE}: {error}");
             exit(NOT_STARTED_EXIT_CODE)
@@ -43,47 +53,61 @@ pub(crate) fn main() -> ! {
     }
 }
 
-/// Exits with the program's status or signal, so that the parent process sees it.
-fn exit_with_code_or_signal(code: i32) -> ! {
-    if let Some(signal) =
-        code.checked_sub(SIGNAL_EXIT_CODE_BASE).and_then(|number| Signal::try_from(number).ok())
-    {
-        // This returns if the helper is the first process of a PID namespace, because such a
-        // process ignores its own signals. The helper then exits with the code instead.
-        raise(signal).ok();
-    }
-    exit(code)
+/// Ends this process with a signal, so that the parent process sees that signal.
+#[allow(unsafe_code, reason = "nix has no safe way to restore a signal's default action")]
+fn die_from(signal: Signal) -> ! {
+    // The standard library handles SIGSEGV and SIGBUS, and ignores SIGPIPE.
+    // SAFETY: no handler is installed, and the previous one is not used.
+    unsafe { signal::signal(signal, SigHandler::SigDfl) }.ok();
+    raise(signal).ok();
+    exit(SIGNAL_EXIT_CODE_BASE + signal as i32)
 }
 
-/// Enters the sandbox that the arguments describe, runs the program in it, and returns the
-/// program's exit code.
-fn enter_sandbox_and_run_program() -> io::Result<i32> {
+/// Enters the sandbox that the arguments describe, runs the program in it, and returns how the
+/// program has ended.
+fn enter_sandbox_and_run_program() -> io::Result<Ending> {
     close_inherited_descriptors()?;
     let mut arguments = env::args_os().skip(2);
     let settings = arguments.next().unwrap_or_default();
     let sandbox: Sandbox = serde_json::from_slice(settings.as_encoded_bytes())?;
     let rest: Vec<OsString> = arguments.collect();
     limits::disable_core_dumps()?;
-    if sandbox.namespaces
-        && let Some(child) = system::fork_into_namespaces(&sandbox)?
-    {
-        return wait_for_exit_code(child);
+    if !sandbox.namespaces {
+        return drop_privileges_and_run(&sandbox, &rest);
     }
-    let landlock_abi = system::drop_privileges(&sandbox)?;
-    match rest.split_first() {
+    let (mut from_child, mut to_parent) = io::pipe()?;
+    let Some(child) = system::fork_into_namespaces(&sandbox)? else {
+        let ending = drop_privileges_and_run(&sandbox, &rest)?;
+        if let Ending::Killed(signal) = ending {
+            to_parent.write_all(&[signal as u8])?;
+        }
+        return Ok(ending);
+    };
+    drop(to_parent);
+    let (ending, mut number) = (wait_for(child)?, [0]);
+    let sent = from_child.read_exact(&mut number).ok();
+    Ok(sent
+        .and_then(|()| Signal::try_from(i32::from(number[0])).ok())
+        .map_or(ending, Ending::Killed))
+}
+
+/// Runs the program that is the first word of `command`, or probes the sandbox.
+fn drop_privileges_and_run(sandbox: &Sandbox, command: &[OsString]) -> io::Result<Ending> {
+    let landlock_abi = system::drop_privileges(sandbox)?;
+    match command.split_first() {
         Some((program, _)) if program == PROBE_ARGUMENT => {
             if sandbox.is_namespace_counted {
                 // A thread counts towards the limit on processes.
                 thread::Builder::new().spawn(|| ())?;
             }
-            if probe::cannot_access_allowed_paths(&sandbox) {
+            if probe::cannot_access_allowed_paths(sandbox) {
                 println!("{}", probe::ACCESS_DENIED_OUTPUT);
             } else {
                 println!("{landlock_abi}");
             }
-            Ok(0)
+            Ok(Ending::Exited(0))
         }
-        Some((program, arguments)) => run(&sandbox, program, arguments),
+        Some((program, arguments)) => run(sandbox, program, arguments),
         None => Err(io::Error::other("no program to start was given")),
     }
 }
@@ -102,19 +126,19 @@ fn close_inherited_descriptors() -> io::Result<()> {
     Ok(())
 }
 
-/// Starts the program and returns its exit code.
-fn run(sandbox: &Sandbox, program: &OsStr, arguments: &[OsString]) -> io::Result<i32> {
+/// Starts the program and waits for it.
+fn run(sandbox: &Sandbox, program: &OsStr, arguments: &[OsString]) -> io::Result<Ending> {
     let child = Command::new(program).args(arguments).current_dir(&sandbox.folder).spawn()?;
-    wait_for_exit_code(Pid::from_raw(child.id().cast_signed()))
+    wait_for(Pid::from_raw(child.id().cast_signed()))
 }
 
-/// Waits for a child, reaping any orphans meanwhile. Returns its exit code as shells do.
-fn wait_for_exit_code(child: Pid) -> io::Result<i32> {
+/// Waits for a child, reaping any orphans meanwhile.
+fn wait_for(child: Pid) -> io::Result<Ending> {
     loop {
         match waitpid(None, None)? {
-            WaitStatus::Exited(ended, code) if ended == child => return Ok(code),
+            WaitStatus::Exited(ended, code) if ended == child => return Ok(Ending::Exited(code)),
             WaitStatus::Signaled(ended, signal, _) if ended == child => {
-                return Ok(SIGNAL_EXIT_CODE_BASE + signal as i32);
+                return Ok(Ending::Killed(signal));
             }
             // An orphaned process has exited, so keep waiting.
             _ => {}

@@ -11,6 +11,7 @@ use std::{
     os::unix::{
         fs::{PermissionsExt, chown, symlink},
         net::{UnixListener, UnixStream},
+        process::ExitStatusExt,
     },
     path::Path,
     process::Command,
@@ -120,4 +121,32 @@ fn a_build_as_root_reaches_only_its_own_paths() {
 #[test]
 fn a_build_as_a_normal_user_reaches_only_its_own_paths() {
     assert_build_is_confined(false);
+}
+
+/// The helper stands between a run and the grader, which must still see how the run has ended.
+#[test]
+fn the_sandbox_ends_exactly_as_its_program_does() {
+    let can_unshare = Command::new("unshare").args(["--user", "--pid", "true"]).output();
+    let has_namespaces = can_unshare.is_ok_and(|output| output.status.success());
+    for namespaces in [false, has_namespaces] {
+        for (script, code, signal) in [
+            ("kill -SEGV $$", None, Some(libc::SIGSEGV)),
+            ("kill -PIPE $$", None, Some(libc::SIGPIPE)),
+            ("kill -KILL $$", None, Some(libc::SIGKILL)),
+            ("exit 134", Some(134), None),
+        ] {
+            let sandbox = json!({
+                "namespaces": namespaces,
+                "private_root": false,
+                "landlock": false,
+                "folder": "/",
+                "read": [],
+                "write": [],
+            });
+            let mut helper = Command::new(test_support::build_programs_once().join("lab-staff"));
+            helper.args(["__confine", &sandbox.to_string(), "sh", "-c", script]);
+            let status = helper.status().expect("lab-staff can be started");
+            assert_eq!((status.code(), status.signal()), (code, signal), "{script} in {sandbox}");
+        }
+    }
 }
