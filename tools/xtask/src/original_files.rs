@@ -43,10 +43,15 @@ impl<'a> HandoutVersions<'a> {
         sources.filter(|file| self.is_changed(file)).collect()
     }
 
-    /// Like [`Self::changed_sources`], but without the files that have been added or deleted.
+    /// Like [`Self::changed_sources`], but without the files that have been added or deleted, and
+    /// those that `cargo fmt` has only laid out according to the learner's own settings.
     pub(crate) fn edited_sources(&self, path: &Path) -> Vec<PathBuf> {
         let mut files = self.changed_sources(path);
         files.retain(|file| self.original.join(file).exists() && self.root.join(file).exists());
+        if ["rustfmt.toml", ".rustfmt.toml"].iter().any(|file| self.is_changed(file.as_ref())) {
+            let code_in = |root: &Path, file: &Path| without_layout(&read_text(&root.join(file)));
+            files.retain(|file| code_in(self.root, file) != code_in(&self.original, file));
+        }
         files
     }
 
@@ -80,6 +85,11 @@ fn unpack_original(root: &Path, cache: &Path) -> Option<PathBuf> {
         }
     }
     folder.is_dir().then_some(folder)
+}
+
+/// Removes the characters that rustfmt adds or removes when it breaks lines in other places.
+fn without_layout(code: &str) -> String {
+    code.replace(|it: char| it.is_whitespace() || ",;{}".contains(it), "")
 }
 
 fn is_rust_file(path: &Path) -> bool {

@@ -19,8 +19,11 @@ const RAFT_ADAPTER_FOLDER: &str = "tests/framework/cluster";
 const SERVER_PROGRAMS_FOLDER: &str = "tests/isolation";
 /// The folder in a suite's crate with the tests that depend on the reference's design.
 pub(crate) const WHITE_BOX_FOLDER: &str = "src/inside";
-/// The maximum number of paths that a sentence names.
+/// The maximum number of paths that a sentence names, and of files in one folder that a command
+/// names.
 const NAMED_PATHS_MAX: usize = 3;
+/// The folder in which a learner's edits are saved before the provided files are restored.
+const BACKUP_FOLDER: &str = "before-restore";
 
 /// The changes to the provided files that the tests of some labs use.
 #[derive(Debug, Default)]
@@ -34,12 +37,19 @@ pub(crate) struct ProvidedChanges {
     edited_libraries: Vec<PathBuf>,
     /// The other edited files of the suites, to which a learner may add tests.
     edited_tests: Vec<PathBuf>,
+    /// The files and folders that together contain the edited adapters and libraries.
+    to_restore: Vec<PathBuf>,
+    /// A provided lab that has been edited, perhaps by copying the learner's own solution over it.
+    edited_lab: Option<&'static Lab>,
+    /// A name for the backup that is not in use yet.
+    backup_folder: String,
 }
 
 impl ProvidedChanges {
     /// Finds the changes that concern the learner's `labs`.
     pub(crate) fn find(handout: &HandoutVersions<'_>, labs: &[&Lab]) -> Self {
-        let mut changes = Self::default();
+        let mut changes =
+            Self { backup_folder: unused_backup_folder(handout.root), ..Self::default() };
         let mut libraries = LIBRARY_SOURCES.map(PathBuf::from).to_vec();
         let is_used = |lab: &&Lab| {
             labs.contains(lab) || labs.iter().any(|own| own.prerequisites().any(|it| it == *lab))
@@ -60,15 +70,30 @@ impl ProvidedChanges {
                 let edited = handout.edited_sources(&sources).into_iter();
                 let (adapters, tests): (Vec<_>, Vec<_>) =
                     edited.partition(|it| is_adapter(lab, it));
+                changes.add_to_restore(&adapters, tests.is_empty().then_some(sources));
                 changes.edited_adapters.extend(adapters);
                 changes.edited_tests.extend(tests);
             }
         }
         for path in libraries {
             changes.deleted.extend(handout.deleted_sources(&path));
-            changes.edited_libraries.extend(handout.edited_sources(&path));
+            let edited = handout.edited_sources(&path);
+            let is_here = |lab: &&Lab| {
+                !edited.is_empty() && path == Path::new(lab.solution_folder).join("src")
+            };
+            changes.edited_lab = changes.edited_lab.or(course::replaceable_labs().find(is_here));
+            changes.add_to_restore(&edited, Some(path));
+            changes.edited_libraries.extend(edited);
         }
         changes
+    }
+
+    /// Records that `files` must be restored. If they are many, `folder` stands for them.
+    fn add_to_restore(&mut self, files: &[PathBuf], folder: Option<PathBuf>) {
+        match folder.filter(|_| files.len() > NAMED_PATHS_MAX) {
+            Some(folder) => self.to_restore.push(folder),
+            None => self.to_restore.extend_from_slice(files),
+        }
     }
 
     /// Adds the deleted files of all other crates, and the deleted manifests of the labs. Looking
@@ -107,21 +132,32 @@ impl ProvidedChanges {
                 "{} is missing, but the tests need it\n\
                  fix: put your version back, or get the handout's with `{}`",
                 file.display(),
-                restore_command(std::slice::from_ref(file))
+                add_missing_command(std::slice::from_ref(file))
             ));
         }
         if let Some(subject) = subject(&self.deleted, "is", "are") {
             warnings.push(format!(
                 "the provided {subject} missing\nfix: run `{}`",
-                restore_command(&self.deleted)
+                add_missing_command(&self.deleted)
             ));
         }
         let edited = [&self.edited_adapters[..], &self.edited_libraries].concat();
         if let Some(subject) = subject(&edited, "has", "have") {
+            let own_lab = self.edited_lab.map(|lab| {
+                format!(
+                    "\n     To test on your own {}, keep that crate in another folder, and add {}=folder.",
+                    lab.solution,
+                    lab.solution.to_uppercase()
+                )
+            });
+            let (backup, paths) = (&self.backup_folder, quote_paths(&self.to_restore));
+            // `mkdir` fails if the command is repeated, which would overwrite the backup.
             warnings.push(format!(
                 "{subject} been changed, but grading uses the provided code\n\
-                 fix: restore that code with `{}`, and make your own code work with it",
-                restore_command(&edited)
+                 fix: save your version and restore ours with `mkdir {backup} && tar -cf \
+                 {backup}/mine.tar {paths} && tar -xzmof {ORIGINAL_FILES_ARCHIVE} {paths}`, and \
+                 make your own code work with it{}",
+                own_lab.unwrap_or_default()
             ));
         }
         warnings
@@ -162,10 +198,24 @@ fn deleted_entry_points(handout: &HandoutVersions<'_>, lab: &Lab) -> Vec<PathBuf
     files.flat_map(|file| handout.deleted_sources(&file)).collect()
 }
 
-/// Returns the shell command that takes these files and folders from the handout's archive.
-fn restore_command(paths: &[PathBuf]) -> String {
-    let paths: Vec<_> = paths.iter().map(|path| quote_path(path)).collect();
-    format!("tar -xzmof {ORIGINAL_FILES_ARCHIVE} {}", paths.join(" "))
+/// Returns the shell command that takes these files and folders from the handout's archive. It
+/// overwrites no file, in case the learner has put one back meanwhile.
+fn add_missing_command(paths: &[PathBuf]) -> String {
+    format!("tar -xzkmof {ORIGINAL_FILES_ARCHIVE} {}", quote_paths(paths))
+}
+
+fn quote_paths(paths: &[PathBuf]) -> String {
+    paths.iter().map(|path| quote_path(path)).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns [`BACKUP_FOLDER`], with a number if the handout at `root` already has such a folder.
+fn unused_backup_folder(root: &Path) -> String {
+    let (mut name, mut number) = (BACKUP_FOLDER.to_owned(), 1);
+    while root.join(&name).exists() {
+        number += 1;
+        name = format!("{BACKUP_FOLDER}-{number}");
+    }
+    name
 }
 
 /// Returns the start of a sentence about these paths, with the verb in the singular or the plural.

@@ -992,6 +992,57 @@ fn lab_1_may_move_a_program_or_have_an_older_layout() {
     assert_eq!(warnings(), "");
 }
 
+/// Returns a handout of Lab 3, in which Raft is provided and has many files, and a function that
+/// returns its warnings.
+fn handout_with_provided_raft() -> (Workspace, impl Fn() -> String) {
+    let workspace = handout_with_adapter("lab = '3'");
+    for number in 0..9 {
+        workspace.write(&format!("raft/src/part{number}.rs"), "fn f() { g(|a| a + 1, 2) }\n");
+    }
+    workspace.write("rustfmt.toml", "");
+    pack_original_files(&workspace, "rustfmt.toml");
+    let (root, lab) = (workspace.root.clone(), course::lab_named("3").expect("the lab exists"));
+    (workspace, move || grading_warnings::find(&root, &[lab], &root.join("target")).join("\n"))
+}
+
+#[test]
+fn no_advice_to_restore_a_file_loses_the_learners_version() {
+    let (workspace, warnings) = handout_with_provided_raft();
+    let fix_again = |printed: &str| {
+        let command = printed.split('`').nth(1).expect("there is a fix");
+        workspace.run_shell_command(0, &format!("{command}; true"));
+    };
+    for version in ["my first Raft", "my second Raft"] {
+        workspace.write("raft/src/lib.rs", version);
+        let printed = warnings();
+        apply_fix(&workspace, &printed);
+        assert_eq!(warnings(), "");
+        fix_again(&printed);
+        workspace.run_shell_command(0, &format!("grep -r '{version}' before-restore*"));
+        assert!(printed.contains("RAFT=folder"), "{printed}");
+    }
+    workspace.run_shell_command(0, "grep -r 'my first Raft' before-restore*");
+    // The learner may put a missing file back before following the advice.
+    workspace.run_shell_command(0, "rm raft/src/lib.rs");
+    let printed = warnings();
+    workspace.write("raft/src/lib.rs", "my third Raft");
+    fix_again(&printed);
+    workspace.run_shell_command(0, "grep 'my third Raft' raft/src/lib.rs");
+}
+
+#[test]
+fn another_formatting_is_no_edit_and_many_edits_get_a_short_fix() {
+    let (workspace, warnings) = handout_with_provided_raft();
+    let formatted = "fn f() {\n  g(\n    |a| {\n      a + 1\n    },\n    2,\n  )\n}\n";
+    (0..9).for_each(|number| workspace.write(&format!("raft/src/part{number}.rs"), formatted));
+    let printed = warnings();
+    assert!(printed.contains("given.tar.gz raft/src`"), "{printed}");
+    workspace.write("rustfmt.toml", "max_width = 20");
+    assert_eq!(warnings(), "");
+    workspace.write("raft/src/part7.rs", &formatted.replace('1', "3"));
+    assert!(warnings().starts_with("warning: raft/src/part7.rs has been"), "{}", warnings());
+}
+
 #[test]
 fn the_section_about_each_interface_exists() {
     for lab in &course::LABS {

@@ -62,7 +62,7 @@ fn check_for_shared_folder(root: &Path, mounts: &Mounts) -> Option<CheckResult> 
          `make watch` reacts late, and the grading sandbox may not work"
     );
     let better = mounts.lasting_folder().unwrap_or("~");
-    let fix = format!("cp -R . {better}/labs && cd {better}/labs");
+    let fix = format!("mkdir {better}/labs && cp -R . {better}/labs && cd {better}/labs");
     SHARED_FILE_SYSTEMS
         .contains(&kind)
         .then(|| CheckResult::missing_optional("file system", note, fix))
@@ -131,5 +131,19 @@ mod tests {
             manifests.map(|manifest| check_tokio_dependency("raft", manifest).is_some()),
             [false, false, true]
         );
+    }
+
+    #[test]
+    fn the_advice_to_copy_the_workspace_overwrites_no_other_workspace() {
+        let mounts = Mounts { table: "C: /mnt/c 9p rw 0 0\n".to_owned(), is_codespace: false };
+        let fix = check_for_shared_folder(Path::new("/mnt/c/labs"), &mounts).and_then(|it| it.fix);
+        let home = tempfile::tempdir().expect("a folder");
+        let script = format!(
+            "mkdir labs other; echo mine >labs/lib.rs; cd other; echo other >lib.rs; {}; cat ~/labs/lib.rs",
+            fix.expect("there is a fix")
+        );
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &script]).env("HOME", home.path()).current_dir(home.path());
+        assert_eq!(shell.output().expect("there is a shell").stdout, b"mine\n");
     }
 }

@@ -188,7 +188,9 @@ fn a_test_run_warns_of_changes_that_grading_ignores() {
         "raft/Cargo.toml adds the crate rayon, but grading will refuse code that uses it",
         "raft/src/fast.rs:2 uses or allows `unsafe`, which grading forbids outside unit tests",
         "labrpc/src/lib.rs has been changed, but grading uses the provided code\n\
-         fix: restore that code with `tar -xzmof tools/grading/given.tar.gz labrpc/src/lib.rs`, \
+         fix: save your version and restore ours with `mkdir before-restore && \
+         tar -cf before-restore/mine.tar labrpc/src/lib.rs && \
+         tar -xzmof tools/grading/given.tar.gz labrpc/src/lib.rs`, \
          and make your own code work with it",
     ];
     assert_eq!(warnings(), expected.map(|text| format!("warning: {text}")));
