@@ -17,6 +17,7 @@ use runner::{
     signals::TerminationSignals,
 };
 use tokio::sync::oneshot;
+use xtask::earlier_results::EarlierResults;
 
 use crate::{
     DEFAULT_BUILD_CACHE, all_test_cases, cpu_core_count, create_runtime, duration, files,
@@ -158,6 +159,7 @@ impl<'a> Invocation<'a> {
     /// Grades, writes the reports, and returns the exit code.
     pub(super) fn run(&self) -> io::Result<u8> {
         let Self { options, labs, workspace, student_files, .. } = self;
+        EarlierResults::find(None, &self.out).remove()?;
         // `lab grade-all` prints the warnings itself, and a student cannot act on them.
         if !options.tied && options.student_workspace.is_none() {
             let has_penalty = self.policy.late_percent > 0.0;

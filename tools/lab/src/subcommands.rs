@@ -5,7 +5,13 @@ use std::{
     env, ffi::OsString, fs, io, os::unix::process::CommandExt, path::PathBuf, process::Command,
 };
 
-use runner::{build, exit::USAGE_ERROR, output::print_note, suites, workspace};
+use runner::{
+    build,
+    exit::USAGE_ERROR,
+    output::print_note,
+    suites,
+    workspace::{self, WorkspaceKind},
+};
 
 /// Each subcommand and the program that implements it.
 const SUBCOMMAND_PROGRAMS: [(&str, &str); 14] = [
@@ -94,6 +100,14 @@ pub(crate) fn exec_external_subcommand() {
         Ok(program) => Command::new(program).args(env::args_os().skip(1)).exec(),
         Err(error) => error,
     };
+    let is_handout = |root: PathBuf| WorkspaceKind::of(&root) != WorkspaceKind::Reference;
+    if program == "lab-staff" && workspace::find_root().is_some_and(is_handout) {
+        print_note(&format!("error: `lab {subcommand}` is not part of a handout"));
+        if subcommand.starts_with("grade") {
+            print_note("  to see your points: make hand-in");
+        }
+        std::process::exit(USAGE_ERROR.into());
+    }
     print_note(&format!(
         "error: `lab {subcommand}` needs the program {program}, which cannot be started: {error}"
     ));

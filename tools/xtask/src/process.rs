@@ -31,6 +31,12 @@ impl Failure {
         Self { advice, ..self }
     }
 
+    /// Adds a line after the advice, if there is one.
+    pub(crate) fn with_last_line(mut self, line: Option<String>) -> Self {
+        self.advice.extend(line);
+        self
+    }
+
     /// Returns a failure for a wrong command line.
     pub(crate) fn usage_error(message: impl Display) -> Self {
         Self::new(exit::USAGE_ERROR, message)

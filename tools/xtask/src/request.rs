@@ -66,6 +66,17 @@ impl MakeInvocation {
         self.args.iter().any(|arg| arg.to_string_lossy().split('=').next() == Some(option))
     }
 
+    /// Returns the value of a variable such as `OUT`, or else that of its option `--out` in `ARGS`.
+    pub(crate) fn variable_or_option(&self, name: &str) -> Option<&OsStr> {
+        let option = format!("--{}", name.to_lowercase());
+        let value_at =
+            |index: usize| match self.args[index].as_bytes().strip_prefix(option.as_bytes())? {
+                [] => self.args.get(index + 1).map(OsString::as_os_str),
+                rest => rest.strip_prefix(b"=").map(OsStr::from_bytes),
+            };
+        self.get(name).or_else(|| (0..self.args.len()).find_map(value_at))
+    }
+
     /// Returns the value of a variable, or fails with an example of the command.
     pub(crate) fn require(&self, name: &str, example: &str) -> Result<&OsStr> {
         self.get(name).ok_or_else(|| Failure::usage_error(format!("{name} is required: {example}")))

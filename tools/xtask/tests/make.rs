@@ -710,6 +710,66 @@ fn a_fresh_clone_hands_in_what_the_policy_names_or_else_the_last_lab_that_was_be
     );
 }
 
+/// The start of an archive of `lab hand-in`, whose files are all dated 1 January 1980.
+const OUR_ARCHIVE: &str = "PK\x03\x04\x14\0\0\0\x08\0\0\0\x21\0";
+
+/// Returns a handout of Raft, with results of earlier calls and files of the learner in `out`.
+fn handout_with_earlier_results() -> Workspace {
+    let workspace = handout_with_adapter("lab = '2'");
+    workspace.write("policy.toml", "labs = ['2A', '2B']");
+    workspace.write("src/bin/lab-hand-in.rs", "fn main() {}");
+    workspace.write("src/bin/ground-suite.rs", "fn main() {}");
+    workspace.write("out/lab-2A-2B.zip", OUR_ARCHIVE);
+    workspace.write("out/lab-2C.zip", OUR_ARCHIVE);
+    workspace.write("out/lab-2D.zip", "PK, but packed by the learner");
+    workspace.write("out/reports/results.jsonl", "{\"grade\":1}\n");
+    workspace.write("out/reports/for-students/grade.html", "12 of 12");
+    workspace.write("out/reports/notes.txt", "mine");
+    workspace
+}
+
+/// Lists the files below `out`, except for hidden ones.
+fn visible_results(workspace: &Workspace) -> String {
+    workspace.run_shell_command(0, "cd out && echo $(find * -type f ! -path '*/.*' | sort)")
+}
+
+#[test]
+fn a_failed_build_removes_only_the_results_of_its_own_hand_in() {
+    let workspace = handout_with_earlier_results();
+    let all = visible_results(&workspace);
+    // After a successful build, the program decides, because only it can check its options.
+    workspace.run_shell_command(0, "make hand-in OUT=out");
+    assert_eq!(visible_results(&workspace), all);
+    workspace.write("raft/src/lib.rs", "broken");
+    for usage_error in ["LAB=9", "POLICY=missing.toml", "RAFT=raft"] {
+        workspace.run_shell_command(2, &format!("make hand-in OUT=out {usage_error}"));
+        assert_eq!(visible_results(&workspace), all, "{usage_error}");
+    }
+    let note = "removed from an earlier run: out/lab-2A-2B.zip and the reports in out/reports\n";
+    workspace.assert_exit_code_and_output(2, "make hand-in ARGS='--out out'", note);
+    workspace.run_shell_command(2, "make hand-in OUT=out LAB=2D");
+    assert_eq!(visible_results(&workspace), "lab-2C.zip lab-2D.zip reports/notes.txt\n");
+    workspace.write("raft/Cargo.toml", "broken");
+    workspace.assert_exit_code_and_output(2, "make hand-in OUT=out LAB=2c", "out/lab-2C.zip\n");
+    assert_eq!(workspace.run_shell_command(0, "LC_ALL=C ls -A out"), "lab-2D.zip\nreports\n");
+}
+
+#[test]
+fn a_build_that_is_killed_leaves_no_earlier_result() {
+    let workspace = handout_with_earlier_results();
+    workspace.write("src/bin/lab-staff.rs", "fn main() {}");
+    workspace.write("tools/staff/Cargo.toml", "");
+    workspace.write("out/graded/results.jsonl", "{\"grade\":1}\n");
+    // This cargo kills the driver that has started it.
+    workspace.write("bin/cargo", "#!/bin/sh\nkill -9 $PPID\n");
+    workspace.run_shell_command(0, "chmod +x bin/cargo");
+    for target in ["hand-in OUT=out LAB=2C", "grade OUT=out/graded"] {
+        let line = format!("PATH=\"$PWD/bin:$PATH\" make {target}");
+        workspace.assert_exit_code_and_output(2, &line, "Killed");
+    }
+    assert_eq!(visible_results(&workspace), "lab-2A-2B.zip lab-2D.zip reports/notes.txt\n");
+}
+
 /// Returns a learner's workspace of 2022 in which `make next LAB=2` has built its programs.
 fn learners_workspace() -> Workspace {
     let workspace = Workspace::new();
@@ -960,38 +1020,6 @@ fn runs_say_how_to_restore_an_adapter_but_accept_added_tests() {
     assert_eq!(remarks.collect::<Vec<_>>(), [note], "{printed}");
 }
 
-#[test]
-fn a_failed_build_ends_with_the_missing_file_and_how_to_restore_it() {
-    let workspace = handout_with_adapter("course = '2022'");
-    // Without its library, cargo even rejects Raft's manifest.
-    for file in [ADAPTER, "raft/src/lib.rs", "raft/Cargo.toml"] {
-        let printed = workspace.run_shell_command(2, &format!("rm {file} && make next LAB=2"));
-        let warning = printed.lines().rev().nth(2).unwrap_or_default();
-        assert!(warning.contains(&format!("{file} is missing")), "{printed}");
-        apply_fix(&workspace, &printed);
-    }
-    let printed = workspace.run_shell_command(0, "make next LAB=2");
-    assert!(!printed.contains("is missing"), "{printed}");
-}
-
-#[test]
-fn lab_1_may_move_a_program_or_have_an_older_layout() {
-    let workspace = handout_with_adapter("lab = '1'");
-    for file in ["src/lib.rs", "src/bin/mrworker.rs", "src/given/mod.rs"] {
-        workspace.write(&format!("mapreduce/{file}"), "// provided\n");
-    }
-    pack_original_files(&workspace, "mapreduce");
-    let (root, lab) = (&workspace.root, course::lab_named("1").expect("the lab exists"));
-    let warnings = || grading_warnings::find(root, &[lab], &root.join("target")).join("\n");
-    workspace.run_shell_command(0, "cd mapreduce/src && rm -r bin/mrworker.rs given");
-    for path in ["mapreduce/src/bin/mrworker.rs", "mapreduce/src/given"] {
-        assert!(warnings().contains(&format!("{path} is missing")), "{}", warnings());
-    }
-    workspace.write("mapreduce/src/bin/mrworker/main.rs", "");
-    workspace.write("mapreduce/given/mod.rs", "// older\n");
-    assert_eq!(warnings(), "");
-}
-
 /// Returns a handout of Lab 3, in which Raft is provided and has many files, and a function that
 /// returns its warnings.
 fn handout_with_provided_raft() -> (Workspace, impl Fn() -> String) {
@@ -1041,6 +1069,38 @@ fn another_formatting_is_no_edit_and_many_edits_get_a_short_fix() {
     assert_eq!(warnings(), "");
     workspace.write("raft/src/part7.rs", &formatted.replace('1', "3"));
     assert!(warnings().starts_with("warning: raft/src/part7.rs has been"), "{}", warnings());
+}
+
+#[test]
+fn a_failed_build_ends_with_the_missing_file_and_how_to_restore_it() {
+    let workspace = handout_with_adapter("course = '2022'");
+    // Without its library, cargo even rejects Raft's manifest.
+    for file in [ADAPTER, "raft/src/lib.rs", "raft/Cargo.toml"] {
+        let printed = workspace.run_shell_command(2, &format!("rm {file} && make next LAB=2"));
+        let warning = printed.lines().rev().nth(2).unwrap_or_default();
+        assert!(warning.contains(&format!("{file} is missing")), "{printed}");
+        apply_fix(&workspace, &printed);
+    }
+    let printed = workspace.run_shell_command(0, "make next LAB=2");
+    assert!(!printed.contains("is missing"), "{printed}");
+}
+
+#[test]
+fn lab_1_may_move_a_program_or_have_an_older_layout() {
+    let workspace = handout_with_adapter("lab = '1'");
+    for file in ["src/lib.rs", "src/bin/mrworker.rs", "src/given/mod.rs"] {
+        workspace.write(&format!("mapreduce/{file}"), "// provided\n");
+    }
+    pack_original_files(&workspace, "mapreduce");
+    let (root, lab) = (&workspace.root, course::lab_named("1").expect("the lab exists"));
+    let warnings = || grading_warnings::find(root, &[lab], &root.join("target")).join("\n");
+    workspace.run_shell_command(0, "cd mapreduce/src && rm -r bin/mrworker.rs given");
+    for path in ["mapreduce/src/bin/mrworker.rs", "mapreduce/src/given"] {
+        assert!(warnings().contains(&format!("{path} is missing")), "{}", warnings());
+    }
+    workspace.write("mapreduce/src/bin/mrworker/main.rs", "");
+    workspace.write("mapreduce/given/mod.rs", "// older\n");
+    assert_eq!(warnings(), "");
 }
 
 #[test]

@@ -22,7 +22,10 @@ use runner::{
     suites,
 };
 use xtask::{
-    assignment::Assignment, grading_warnings, original_files::HandoutVersions,
+    assignment::Assignment,
+    earlier_results::{EarlierResults, HAND_IN_FOLDER, REPORTS_FOLDER, archive_name},
+    grading_warnings,
+    original_files::HandoutVersions,
     workspace::WorkspaceKind,
 };
 use zip::{ZipWriter, write::SimpleFileOptions};
@@ -75,7 +78,7 @@ pub struct Options {
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// The folder for the archive and the reports
-    #[arg(long, value_name = "DIR", default_value = "hand-in")]
+    #[arg(long, value_name = "DIR", default_value = HAND_IN_FOLDER)]
     out: PathBuf,
     /// The number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
@@ -114,6 +117,10 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
             Err(problem) => return report_usage_error(problem),
         };
     runner::usage::exit_if_dry_run();
+    let archive = options.out.join(archive_name(&scope.assignment));
+    let reports = options.out.join(REPORTS_FOLDER);
+    let earlier = EarlierResults::find(Some(&archive), &reports);
+    earlier.remove()?;
     let (labs, given) = (scope.labs(), OriginalWorkspace::open(&workspace)?);
     student_files.crates = crates;
     let pristine = scratch::read_original_files(given.folder())?;
@@ -122,14 +129,13 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     let unreadable = submission.unreadable.first().map(denied);
     if let Some(why) = unreadable.or(taken.err().map(|error| format!("{error:#}"))) {
         print_note(&format!("the course would refuse this submission: {why}"));
+        earlier.describe_removal().iter().for_each(|note| print_note(note));
         return Ok(FAILED);
     }
-    let archive = options.out.join(format!("lab-{}.zip", scope.assignment.join_names("-")));
-    fs::create_dir_all(&options.out)?;
     if submission.course_labs.is_some() {
         submission.files.extend([course::label(&labs)]);
     }
-    replace(&archive, &zip_files(&submission.files)?)?;
+    write_archive(&archive, &submission.files)?;
     let built = submission.built_labs(&labs);
     let warnings = collect_warnings(&workspace, &given, &submission, &built);
     let advice = match (options.only_archive, &warnings) {
@@ -151,7 +157,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         submission: Some(archive.clone()),
         lab: scope.assignment.unambiguous_names(),
         policy,
-        out: Some(options.out.join("reports")),
+        out: Some(reports),
         jobs: options.jobs,
         fail_under: Some(100.0),
         workspace: Some(given.folder().to_owned()),
@@ -242,7 +248,15 @@ fn scope_and_crates(
     }
 }
 
-/// Packs the files reproducibly, so the same files always give the same bytes.
+/// Writes the archive, and creates its folder if necessary.
+fn write_archive(archive: &Path, files: &Files) -> io::Result<()> {
+    let written = fs::create_dir_all(archive.with_file_name(""))
+        .and_then(|()| replace(archive, &zip_files(files)?));
+    written.map_err(|error| io::Error::other(format!("{}: {error}", archive.display())))
+}
+
+/// Packs the files reproducibly, so the same files always give the same bytes. [`EarlierResults`]
+/// recognises the archive by the constant date of its files.
 fn zip_files(files: &Files) -> io::Result<Vec<u8>> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (path, bytes) in files {

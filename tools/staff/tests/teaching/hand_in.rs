@@ -218,5 +218,50 @@ fn the_labs_of_a_policy_are_found_however_they_are_written() {
             run_lab(folder.path(), &["hand-in", "--print-labs-of-policy", "--policy=p.toml"]);
         assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
         assert_eq!(output_to_string(&output.stdout), expected);
+        let without_build = xtask::earlier_results::labs_in_policy(&folder.path().join("p.toml"));
+        assert_eq!(without_build, expected.lines().collect::<Vec<_>>());
     }
+}
+
+/// Returns the names of the files below `folder`.
+fn files_below(folder: &Path) -> Vec<String> {
+    let files = xtask::files::list_files_to_copy(folder, Path::new(""), &|_| false);
+    files.expect("it can be listed").keys().map(|path| path.display().to_string()).collect()
+}
+
+#[test]
+fn a_refused_submission_leaves_no_earlier_result_but_a_usage_error_does() {
+    let handout = create_lab_2_handout();
+    let here = handout.path().join("lab");
+    assert_eq!(hand_in(&handout).status.code(), Some(0));
+    fs::create_dir(handout.path().join("empty")).expect("a folder can be made");
+    let grade = ["grade", "--submission=../empty", "--lab=2", "--out=hand-in/reports"];
+    assert_eq!(run_lab(&here, &grade).status.code(), Some(0));
+    fs::write(here.join("hand-in/reports/notes.txt"), "mine").expect("a file can be written");
+    let all = files_below(&here.join("hand-in"));
+    assert_eq!(all.len(), 11, "{all:?}");
+
+    fs::write(here.join("raft/src/huge.rs"), " ".repeat(2 << 20)).expect("a file can be written");
+    for arguments in [&["hand-in", "--lab=9"][..], &[&grade[..], &["--lab=9"]].concat()] {
+        assert_eq!(run_lab(&here, arguments).status.code(), Some(2));
+        assert_eq!(files_below(&here.join("hand-in")), all);
+    }
+    let output = hand_in(&handout);
+    assert_eq!(output.status.code(), Some(1));
+    assert_contains_all(&output_to_string(&output.stderr), &["would refuse", "hand-in/lab-2.zip"]);
+    assert_eq!(files_below(&here.join("hand-in")), ["reports/notes.txt"]);
+}
+
+#[test]
+fn a_handout_does_not_advise_building_the_staffs_program() {
+    let handout = create_lab_2_handout();
+    let lab = handout.path().join("lab/target/debug/lab");
+    fs::create_dir_all(lab.with_file_name("")).expect("a folder can be made");
+    fs::write(lab.with_extension("d"), "").expect("a file can be written");
+    test_support::copy_program(test_support::lab_program_path(), &lab);
+    let output = Command::new(lab).arg("grade").current_dir(handout.path().join("lab")).output();
+    let output = output.expect("lab can be started");
+    let printed = output_to_string(&output.stderr);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(printed.contains("make hand-in") && !printed.contains("lab-staff"), "{printed}");
 }

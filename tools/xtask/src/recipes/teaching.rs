@@ -9,7 +9,9 @@ use std::{
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     assignment::{Assignment, Naming},
-    container, grading_warnings, labs,
+    container,
+    earlier_results::{self, EarlierResults, HAND_IN_FOLDER, REPORTS_FOLDER, archive_name},
+    exit, grading_warnings, labs,
     workspace::WorkspaceKind,
 };
 
@@ -45,11 +47,65 @@ pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     } else {
         [suite_programs(needed.into_iter()), vec!["lab-hand-in", "lab-search"]].concat()
     };
-    let mut command = BuildConfiguration::without_replacements(&request)?
-        .build_programs(&names)?
-        .command("lab-hand-in");
+    let mut command = build_for_hand_in(&request, &names)?.command("lab-hand-in");
     command.arg("hand-in").args(request.variables_as_options(&["LAB", "POLICY", "OUT", "JOBS"]));
     command.args(&request.args).replace_process()
+}
+
+/// Builds programs for `make hand-in`, and leaves no earlier result of the assignment if that fails.
+fn build_for_hand_in(request: &MakeInvocation, programs: &[&str]) -> Result<BuiltPrograms> {
+    let build = || BuildConfiguration::without_replacements(request)?.build_programs(programs);
+    let out = Path::new(request.variable_or_option("OUT").unwrap_or(HAND_IN_FOLDER.as_ref()));
+    let names = match request.variable_or_option("LAB") {
+        Some(names) => names.to_string_lossy().split(',').map(str::to_owned).collect(),
+        None => earlier_results::labs_in_policy(policy_file(request)),
+    };
+    let kind = WorkspaceKind::current();
+    let mut names: Vec<_> =
+        names.into_iter().map(|name| kind.pattern_for(&name).unwrap_or(name)).collect();
+    if let (WorkspaceKind::OneLab(lab), []) = (kind, &names[..]) {
+        names.push(lab.name.to_owned());
+    } else if kind == WorkspaceKind::Reference && names.is_empty() {
+        names.extend(kind.edition().labs().last().map(|lab| lab.name.to_owned()));
+    }
+    // An unknown name is a usage error, which `lab hand-in` will report.
+    let Ok(assignment) = Naming::Inferred(kind.edition()).assignment(&names) else {
+        return build();
+    };
+    let archive = out.join(archive_name(&assignment));
+    build_without_results(
+        &EarlierResults::find(Some(&archive), &out.join(REPORTS_FOLDER)),
+        out,
+        build,
+    )
+}
+
+/// Returns the policy of `make hand-in`, which need not exist.
+fn policy_file(request: &MakeInvocation) -> &Path {
+    Path::new(request.variable_or_option("POLICY").unwrap_or("policy.toml".as_ref()))
+}
+
+/// Runs a build that leaves none of the `earlier` results in `out` if it fails or is interrupted.
+fn build_without_results(
+    earlier: &EarlierResults,
+    out: &Path,
+    build: impl FnOnce() -> Result<BuiltPrograms>,
+) -> Result<BuiltPrograms> {
+    if xtask::is_dry_run() {
+        return build();
+    }
+    let has_failed = |built: &Result<BuiltPrograms>| {
+        built.as_ref().is_err_and(|failure| failure.code != exit::USAGE_ERROR)
+    };
+    let built = earlier.hide_during(out, build, |built| !has_failed(built));
+    if !has_failed(&built) {
+        return built;
+    }
+    let note = match earlier.remove() {
+        Ok(()) => earlier.describe_removal(),
+        Err(error) => Some(format!("warning: {error}")),
+    };
+    built.map_err(|failure| failure.with_last_line(note))
 }
 
 /// Returns what `LAB` names in a course workspace, or else the lab that was tested last. A fresh
@@ -103,12 +159,11 @@ fn assignment_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<A
 /// Returns the names in the policy's setting `labs`, one on each line. The driver has no TOML
 /// parser, so it asks `lab hand-in`.
 fn labs_of_policy(request: &MakeInvocation) -> Result<String> {
-    let policy = Path::new(request.get("POLICY").unwrap_or("policy.toml".as_ref()));
+    let policy = policy_file(request);
     if !policy.exists() {
         return Ok(String::new());
     }
-    let build = BuildConfiguration::without_replacements(request)?;
-    let mut command = build.build_programs(&["lab-hand-in"])?.command("lab-hand-in");
+    let mut command = build_for_hand_in(request, &["lab-hand-in"])?.command("lab-hand-in");
     command.args(["hand-in", "--print-labs-of-policy"]).arg(format_option("policy", policy));
     let output = command.stderr(Stdio::inherit()).output();
     let output = output.map_err(|error| start_failure(&command, &error))?;
@@ -166,10 +221,11 @@ fn build_staff_programs(request: &MakeInvocation) -> Result<BuiltPrograms> {
 
 /// Implements `make grade`: grades one submission, or this workspace.
 pub(crate) fn grade(request: &MakeInvocation) -> Result {
-    request
-        .require("OUT", "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]")?;
+    let example = "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]";
+    let out = Path::new(request.require("OUT", example)?);
     request.check_paths(&["SUBMISSION", "POLICY"])?;
-    let mut command = build_staff_programs(request)?.command("lab-staff");
+    let (earlier, build) = (EarlierResults::find(None, out), || build_staff_programs(request));
+    let mut command = build_without_results(&earlier, out, build)?.command("lab-staff");
     command.arg("grade").args(request.variables_as_options(&[
         "SUBMISSION",
         "LAB",

@@ -83,3 +83,24 @@ fn unrelated_files_are_not_overwritten() {
     fs::remove_file(folder.path().join(GRADE_JSON)).expect("it is there");
     assert_eq!(unrelated_file_that_would_be_overwritten(folder.path()), None);
 }
+
+/// The build driver has its own list of the reports.
+#[test]
+fn every_report_can_be_removed_but_no_file_of_another_program() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let out = folder.path();
+    let remove = || xtask::earlier_results::EarlierResults::find(None, out).remove();
+    let foreign = [GRADE_JSON, "cause-mine.html", "results.jsonl", "summary.md"];
+    foreign.iter().try_for_each(|name| fs::write(out.join(name), "{}")).expect("written");
+    remove().expect("there is nothing to remove");
+    assert_eq!(file_names(out), foreign.map(str::to_owned).into_iter().collect());
+
+    let mut grade = grade_with_mixed_results();
+    grade.tests[0].picture = "cause-2A-TestX.html".to_owned();
+    fs::write(out.join(&grade.tests[0].picture), "").expect("written");
+    let files = [("raft/src/lib.rs".into(), Vec::new())].into();
+    crate::files::write_fingerprints(&files, out).expect("written");
+    write_all(&grade, out).expect("written");
+    remove().expect("they can be removed");
+    assert_eq!(file_names(out), ["cause-mine.html".to_owned()].into());
+}
