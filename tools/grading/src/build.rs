@@ -15,6 +15,7 @@ use std::{
     time::Duration,
 };
 
+use protocol::shell::quote_path;
 use runner::{
     bar::Bar,
     build, family,
@@ -34,7 +35,7 @@ use super::{
         Capabilities, ISOLATION_NOTE_PREFIX, Limits, PROGRAM_FOLDERS, SETUP_FAILURE_MESSAGE,
         Sandbox, env_var_entry, inherited_env_vars, path_env_var, world_readable_folder,
     },
-    scratch::ScratchWorkspace,
+    scratch::{ScratchWorkspace, TARGET_FOLDER},
     text::{PartToKeep, shorten},
 };
 
@@ -120,19 +121,26 @@ pub(super) enum BuildResource {
 }
 
 impl BuildResource {
-    /// Describes what is missing and how to fix it.
-    pub(super) fn describe_shortage(self, output: &str, scratch: &ScratchWorkspace) -> String {
+    /// Describes what a build in the folder `cache` is missing, and how to fix that.
+    pub(super) fn describe_shortage(self, output: &str, cache: &Path) -> String {
+        let cache = std::path::absolute(cache).unwrap_or_else(|_| cache.to_owned());
         let (what, fix) = match self {
-            BuildResource::Room => ("disk space", format!("rm -r {}", scratch.target.display())),
+            BuildResource::Room => {
+                ("disk space", format!("rm -r {}", quote_path(&cache.join(TARGET_FOLDER))))
+            }
             BuildResource::Access => (
                 "access to files",
-                "pass --cache with a folder that you own on a local disk".to_owned(),
+                format!(
+                    "make {} and its contents writable for this user, or give `lab grade` a \
+                     --cache that you own on a local disk",
+                    cache.display()
+                ),
             ),
             BuildResource::Crates => (
                 "third-party crates",
                 format!(
                     "run `CARGO_HOME={} cargo fetch` in the workspace of the tests",
-                    user_cargo_home().display()
+                    quote_path(&user_cargo_home())
                 ),
             ),
             BuildResource::Toolchain => (
@@ -147,6 +155,12 @@ impl BuildResource {
         };
         format!("the machine lacks {what} for the build: {output}\nfix: {fix}")
     }
+}
+
+/// Returns the problem and its fix, if `error` means that this user cannot write to `cache`.
+pub(super) fn describe_denied_access(error: &io::Error, cache: &Path) -> Option<String> {
+    matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem)
+        .then(|| BuildResource::Access.describe_shortage(&error.to_string(), cache))
 }
 
 /// The Cargo profile of a build. Both have the same run-time checks.
@@ -651,5 +665,12 @@ mod tests {
             text.starts_with("the compiler's output exceeded") && text.contains("signal: 25"),
             "{text}"
         );
+    }
+
+    /// Without quotes, the command would remove the folder `/home/ada/my`.
+    #[test]
+    fn the_advice_for_a_full_disk_removes_only_the_cache() {
+        let advice = BuildResource::Room.describe_shortage("", "/home/ada/my labs/cache".as_ref());
+        assert!(advice.ends_with("rm -r '/home/ada/my labs/cache/target'"), "{advice}");
     }
 }

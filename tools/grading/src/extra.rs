@@ -10,12 +10,8 @@ use runner::{suites, words::repetition_label};
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    grader::Grader,
-    isolation::RunMode,
-    policy::PlannedTest,
-    result::{TestGrade, is_inconclusive},
-    score_sheet::ScoreSheet,
-    text::first_line,
+    grader::Grader, isolation::RunMode, policy::PlannedTest, result::TestGrade,
+    score_sheet::ScoreSheet, text::first_line,
 };
 
 /// No further extra test starts once they have used this much CPU time. Together they usually need
@@ -37,7 +33,7 @@ impl Grader {
                 let slot = self.take_run_slot();
                 let run = self.perform_run(&test, test.seeds[0], slot, RunMode::Shared).await;
                 self.release_run_slot(slot);
-                let Some(failure) = run.failure.filter(|failure| !is_inconclusive(failure)) else {
+                let Some(failure) = run.failure.as_ref().filter(|_| !run.is_inconclusive()) else {
                     continue;
                 };
                 let (part, name, seed) = (test.case.part, test.case.name, run.seed);

@@ -80,9 +80,10 @@ pub(super) struct Grader {
     /// If true, no outside timeout will kill the grader. The submission's time limit is then
     /// measured in CPU time, so that it does not depend on the machine's load.
     pub(super) has_no_deadline: bool,
-    /// If true, `total_limit` stands for a platform's timeout, so there will be no second attempt.
-    /// The tests then take turns, and each is scored on the runs that it gets.
-    pub(super) has_platform_timeout: bool,
+    /// If true, nobody will grade again with a higher `total_limit`, for example because it stands
+    /// for a platform's timeout. The tests then take turns, and each is scored on the runs that it
+    /// gets.
+    pub(super) is_only_attempt: bool,
     /// Whether this grading took a typical time: something was built, but it was not the machine's
     /// first build.
     pub(super) is_typical: Cell<bool>,
@@ -132,7 +133,7 @@ impl Grader {
             build_limit: Duration::MAX,
             total_limit: Duration::MAX,
             has_no_deadline: false,
-            has_platform_timeout: false,
+            is_only_attempt: false,
             is_typical: Cell::new(false),
             has_threads: Cell::new(false),
             started_at: Cell::new((Instant::now(), cpu_time_of_exited_children()?)),
@@ -160,7 +161,7 @@ impl Grader {
         let waiting = RefCell::new((0..sheet.borrow().grade.tests.len()).collect());
         let workers = (0..self.jobs).map(|_| self.run_waiting_tests(&waiting, sheet, &bar));
         timeout_at(deadline, try_join_all(workers)).await.unwrap_or(Ok(Vec::new()))?;
-        if self.has_platform_timeout {
+        if self.is_only_attempt {
             sheet.borrow_mut().score_unfinished_tests();
         }
         sheet.borrow_mut().grade.processor_seconds = self.cpu_time_used().as_secs_f64();
@@ -173,17 +174,21 @@ impl Grader {
                 .borrow_mut()
                 .add_note_for_student_and_staff(THREADS_PREVENT_ISOLATION_NOTE.to_owned());
         }
+        self.finish_at_time_limit(&mut sheet.borrow_mut())
+    }
+
+    /// Completes the grade. Any test without a verdict is blamed on the submission's time limit.
+    pub(super) fn finish_at_time_limit(&self, sheet: &mut ScoreSheet) -> io::Result<()> {
         let (seconds, unit) = (
             self.total_limit.as_secs_f64(),
             if self.has_no_deadline { " of CPU time" } else { "" },
         );
-        let why = format!(
-            "the submission exceeded its limit of {seconds} s{unit}\nfix: increase total_seconds in the policy"
-        );
-        sheet.borrow_mut().abort_grading(&why)
+        sheet.finish_at_time_limit(&format!(
+            "the submission exceeded its limit of {seconds} s{unit}"
+        ))
     }
 
-    /// Restarts the submission's clock, because the first build on a machine is not charged to it.
+    /// Restarts the submission's clock, so that the time so far is not charged to it.
     pub(super) fn restart_clock(&self) -> io::Result<()> {
         self.started_at.set((Instant::now(), cpu_time_of_exited_children()?));
         Ok(())
@@ -236,7 +241,7 @@ impl Grader {
             let mut sheet = sheet.borrow_mut();
             if is_finished {
                 sheet.write_reports()?;
-            } else if self.has_platform_timeout {
+            } else if self.is_only_attempt {
                 waiting.borrow_mut().push_back(index);
             } else {
                 waiting.borrow_mut().push_front(index);

@@ -10,6 +10,7 @@ use std::{
 
 use anyhow::{Context, Result, anyhow, bail};
 use handout::Lab;
+use protocol::shell::quote_path;
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
     machine::MachineResource,
@@ -30,7 +31,7 @@ use crate::{
     own_lines,
     policy::{Policy, PolicySource},
     print_warnings, report,
-    result::{BuildOutcome, Grade, GradingVersion},
+    result::{BuildOutcome, Grade, GradingVersion, Status},
     sandbox::ISOLATION_NOTE_PREFIX,
     score_sheet::ScoreSheet,
     scratch,
@@ -182,7 +183,7 @@ impl<'a> Invocation<'a> {
         // Check for unreadable files before refusing the submission, because files that seem
         // missing may only be unreadable.
         if let Some(unreadable) = submission.unreadable.first() {
-            let (file, folder) = (unreadable.display(), self.upload.dir.display());
+            let (file, folder) = (unreadable.display(), quote_path(&self.upload.dir));
             let why =
                 format!("{file}: there is no permission to read it; fix: chmod -R u+rX {folder}");
             return Err(io::Error::other(why));
@@ -265,7 +266,8 @@ impl<'a> Invocation<'a> {
             options.jobs.map_or_else(cpu_core_count, NonZero::get),
         )?;
         (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.time_limit());
-        grader.has_platform_timeout = self.policy.total.is_some() && !options.tied;
+        grader.is_only_attempt =
+            self.policy.total.is_some() && (!options.tied || self.policy.fails_out_of_time);
         grader.replaced_labs.clone_from(&submission.replaced_labs);
         grader
             .settings_folder
@@ -314,10 +316,13 @@ impl<'a> Invocation<'a> {
         let totals = grade.totals();
         let (points, most, percent) =
             (totals.points, totals.points_max, totals.share_of_points() * 100.0);
-        print_line(&format!(
-            "points: {points} of {most} ({percent:.1} %); reports: {}",
-            self.out.display()
-        ))?;
+        let has_verdict = grade.tests.iter().any(|test| test.status != Status::Ungraded);
+        let score = if has_verdict || grade.finished {
+            format!("points: {points} of {most} ({percent:.1} %)")
+        } else {
+            "error: no test could be graded, so there is no score".to_owned()
+        };
+        print_line(&format!("{score}; reports: {}", self.out.display()))?;
         if let Some((lost, fault)) = grade.ungraded_points_and_reason() {
             let why = fault.lines().collect::<Vec<_>>().join("; ");
             print_note(&format!("ungraded: tests worth {lost} points must be run again: {why}"));

@@ -8,7 +8,7 @@ use protocol::course::MY_TESTS_SUITE;
 use runner::{build, output::print_note};
 
 use super::{
-    build::{BuildError, Builder, Profile, first_error},
+    build::{BuildError, Builder, Profile, describe_denied_access, first_error},
     cargo_settings::{CargoSettings, exposed_configuration_note, user_cargo_home},
     grader::Grader,
     isolation,
@@ -26,11 +26,22 @@ impl Grader {
     /// Builds the submission and the tests. Returns true if the build succeeded, so that tests can
     /// run.
     pub(super) async fn build(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<bool> {
+        self.build_in_cache(sheet).await.or_else(|error| {
+            let problem = describe_denied_access(&error, &self.cache).ok_or(error)?;
+            sheet.borrow_mut().abort_grading(&problem).map(|()| false)
+        })
+    }
+
+    async fn build_in_cache(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<bool> {
         // Opening the cache blocks while another process builds there.
         let cache = self.cache.clone();
         let scratch = tokio::task::spawn_blocking(move || ScratchWorkspace::open(&cache))
             .await
             .map_err(io::Error::other)??;
+        if sheet.borrow().fails_out_of_time {
+            // Waiting for the cache must not cost points.
+            self.restart_clock()?;
+        }
         let differs = scratch.sync_workspace(&self.files)?;
         if let Some(isolation) = &self.isolation {
             scratch.sync_test_workspace(&isolation.files)?;
@@ -69,7 +80,7 @@ impl Grader {
         }
         let mut sheet = sheet.borrow_mut();
         if let Err(error) = built {
-            return self.record_build_error(error, &scratch, &mut sheet).map(|()| false);
+            return self.record_build_error(error, is_new, &mut sheet).map(|()| false);
         }
         if is_new {
             scratch.mark_as_built()?;
@@ -84,7 +95,7 @@ impl Grader {
     fn record_build_error(
         &self,
         error: BuildError,
-        scratch: &ScratchWorkspace,
+        is_first_build: bool,
         sheet: &mut ScoreSheet,
     ) -> io::Result<()> {
         match error {
@@ -94,9 +105,18 @@ impl Grader {
                 self.record_compile_errors(&errors, sheet)
             }
             BuildError::Lacking(need, output) => {
-                sheet.abort_grading(&need.describe_shortage(&output, scratch))
+                sheet.abort_grading(&need.describe_shortage(&output, &self.cache))
             }
             BuildError::Machine(problem) => sheet.abort_grading(&problem),
+            BuildError::TimedOut(limit)
+                if sheet.fails_out_of_time && limit == self.total_limit && !is_first_build =>
+            {
+                let errors =
+                    format!("the build used up the time limit of {} s", limit.as_secs_f64());
+                sheet.add_possible_machine_fault("the build failed", "it ran out of time");
+                sheet.grade.build = BuildOutcome::Failed(errors);
+                sheet.finish()
+            }
             BuildError::TimedOut(limit) => sheet.abort_grading(&format!(
                 "the build did not finish within {} s\n\
                  fix: run the same command again; it continues the build",

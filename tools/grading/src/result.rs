@@ -156,7 +156,7 @@ pub(super) enum Status {
     /// All of the test's runs skipped themselves. It earned all its points or none, depending on
     /// [the official tests of its part](crate::skips).
     Skipped,
-    /// One of the test's runs [is inconclusive](is_inconclusive). The test has no score, which is
+    /// One of the test's runs [is inconclusive](RunGrade::is_inconclusive). The test has no score, which is
     /// different from zero points, and must be run again.
     Ungraded,
 }
@@ -180,6 +180,9 @@ pub(super) struct RunGrade {
     pub(super) warning: Option<String>,
     /// Why the run failed, or `None` if it passed or was skipped.
     pub(super) failure: Option<Failure>,
+    /// Whether the run has exceeded a time limit, and the policy counts that as a failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_failed_for_time: bool,
     /// A cause of the failure for which either the machine or the submission may be to blame.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) possible_machine_fault: Option<String>,
@@ -335,9 +338,7 @@ impl TestGrade {
 
     /// Returns the message of the problem that left this test ungraded, if there was one.
     pub(super) fn ungraded_reason(&self) -> Option<&str> {
-        self.failures()
-            .find(|(_, failure)| is_inconclusive(failure))
-            .map(|(_, failure)| &*failure.message)
+        self.failures().find(|(run, _)| run.is_inconclusive()).map(|(_, failure)| &*failure.message)
     }
 
     /// Returns the total seconds of the test's runs. `of` selects a run's wall time or its time on
@@ -357,11 +358,14 @@ impl RunGrade {
     pub(super) fn has_passed(&self) -> bool {
         self.failure.is_none() && self.skip_reason().is_none()
     }
-}
 
-/// Returns whether a failure leaves its test without a verdict. That is the case if the machine or
-/// the framework failed, or if the run was still making progress when it timed out, since its speed
-/// also depends on the machine.
-pub(super) fn is_inconclusive(failure: &Failure) -> bool {
-    failure.kind.is_framework_or_machine_fault() || failure.kind == FailureKind::Slow
+    /// Returns whether the run leaves its test without a verdict. That is the case if the machine or
+    /// the framework failed. By default it is also the case if the run was still making progress
+    /// when it timed out, since its speed depends on the machine.
+    pub(super) fn is_inconclusive(&self) -> bool {
+        self.failure.as_ref().is_some_and(|failure| {
+            failure.kind.is_framework_or_machine_fault()
+                || failure.kind == FailureKind::Slow && !self.is_failed_for_time
+        })
+    }
 }

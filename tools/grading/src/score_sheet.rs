@@ -13,10 +13,7 @@ use super::{
     files, plausible,
     policy::{PlannedTest, Policy, Seed},
     report,
-    result::{
-        Grade, GradingVersion, LeaderboardEntry, RunGrade, Status, TestGrade, Visibility,
-        is_inconclusive,
-    },
+    result::{Grade, GradingVersion, LeaderboardEntry, RunGrade, Status, TestGrade, Visibility},
     skips::{OmittedTests, has_had_its_runs},
     text::{PartToKeep, shorten},
 };
@@ -37,6 +34,8 @@ pub(super) struct ScoreSheet {
     pub(super) grade: Grade,
     tests: Vec<PlannedTest>,
     omitted: OmittedTests,
+    /// Whether a test that runs out of time fails, instead of staying ungraded.
+    pub(super) fails_out_of_time: bool,
     leaderboard: bool,
     out: PathBuf,
     started: Instant,
@@ -64,6 +63,7 @@ impl ScoreSheet {
             grade,
             tests,
             omitted: OmittedTests::new(&policy.omitted_official_tests),
+            fails_out_of_time: policy.fails_out_of_time,
             leaderboard: policy.leaderboard,
             out: out.to_owned(),
             started: Instant::now(),
@@ -93,9 +93,10 @@ impl ScoreSheet {
 
     /// Records a run of the test at `index`. Returns whether the test needs no further runs.
     pub(super) fn record_run(&mut self, index: usize, run: RunGrade) -> bool {
+        let run = self.judge_slowness(run);
         self.add_warning(index, &run);
         let test = &mut self.grade.tests[index];
-        let is_fault = run.failure.as_ref().is_some_and(is_inconclusive);
+        let is_fault = run.is_inconclusive();
         test.runs.push(run);
         if is_fault {
             test.status = Status::Ungraded;
@@ -111,6 +112,16 @@ impl ScoreSheet {
         over
     }
 
+    /// If the run was too slow, makes that a failure or adds a fix, as the policy says.
+    fn judge_slowness(&self, mut run: RunGrade) -> RunGrade {
+        match run.failure.as_mut().filter(|failure| failure.kind == FailureKind::Slow) {
+            Some(_) if self.fails_out_of_time => run.is_failed_for_time = true,
+            Some(failure) => failure.message += INCREASE_TIME_LIMIT_HINT,
+            None => {}
+        }
+        run
+    }
+
     /// Returns an official test that the policy omits, if it must run to decide the points of the
     /// test at `index`. Each test is returned only once.
     pub(super) fn start_omitted_test(&mut self, index: usize) -> Option<TestCase> {
@@ -119,7 +130,7 @@ impl ScoreSheet {
 
     /// Records the run of a test that [`Self::start_omitted_test`] has returned.
     pub(super) fn record_omitted_run(&mut self, case: &TestCase, run: RunGrade) {
-        self.omitted.record(case, run);
+        self.omitted.record(case, self.judge_slowness(run));
         self.score_skipped_tests();
     }
 
@@ -156,6 +167,26 @@ impl ScoreSheet {
         if let Some(note) = self.grade.describe_missing_runs() {
             self.add_note_for_student_and_staff(note);
         }
+    }
+
+    /// Completes the grade. A test that still has no verdict has run out of time, which `why`
+    /// describes.
+    pub(super) fn finish_at_time_limit(&mut self, why: &str) -> io::Result<()> {
+        if self.fails_out_of_time {
+            let failed_run = |seed| RunGrade {
+                is_failed_for_time: true,
+                ..run_that_could_not_start(seed, FailureKind::Slow, why.to_owned())
+            };
+            for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
+                if test.status == Status::NotRun && !has_had_its_runs(test) {
+                    test.runs.push(failed_run(planned.seeds[test.runs.len()]));
+                    award_points(test, 0.0);
+                }
+            }
+            self.omitted.record_for_remaining_tests(&failed_run(Seed { value: 0, hidden: false }));
+            self.score_skipped_tests();
+        }
+        self.abort_grading(&format!("{why}\nfix: increase total_seconds in the policy"))
     }
 
     /// Records the run's warning as a finding, if it is the test's first warning from a run that
@@ -292,7 +323,7 @@ fn initial_test_grade(test: &PlannedTest) -> TestGrade {
     }
 }
 
-/// Returns the result of a run that could not start, through no fault of the submission.
+/// Returns the result of a run that could not start or finish, and so has reported nothing.
 pub(super) fn run_that_could_not_start(seed: Seed, kind: FailureKind, message: String) -> RunGrade {
     let failure = Failure {
         kind,
@@ -327,6 +358,7 @@ pub(super) fn to_run_grade(record: RunRecord, hidden: bool, output: &str) -> Run
         strict: false,
         warning: warning.map(|warning| shorten(&warning, PartToKeep::Start(MESSAGE_BYTES_MAX))),
         failure: failure.map(truncate_failure),
+        is_failed_for_time: false,
         possible_machine_fault: None,
         sections,
         seconds,
@@ -339,9 +371,7 @@ fn truncate_failure(failure: Failure) -> Failure {
     let short = |text: &String| shorten(text, PartToKeep::Start(MESSAGE_BYTES_MAX));
     let [servers, places] = [&failure.servers, &failure.places]
         .map(|all| all.iter().take(FAILURE_DETAILS_MAX).map(short).collect());
-    let fix = if failure.kind == FailureKind::Slow { INCREASE_TIME_LIMIT_HINT } else { "" };
-    let message = short(&failure.message) + fix;
-    Failure { message, servers, places, ..failure }
+    Failure { message: short(&failure.message), servers, places, ..failure }
 }
 
 /// Returns the leaderboard entries: the requests and the bytes of all runs.

@@ -127,7 +127,8 @@ pub(super) fn is_built(cache: &Path) -> bool {
     cache.join(TARGET_FOLDER).join(BUILT_MARKER_FILE).exists()
 }
 
-const TARGET_FOLDER: &str = "target";
+/// The folder of a cache that contains the compiled crates.
+pub(super) const TARGET_FOLDER: &str = "target";
 /// A marker file that exists after the first build.
 const BUILT_MARKER_FILE: &str = "built";
 /// The lock file, which also identifies a folder as a cache.

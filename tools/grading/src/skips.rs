@@ -11,7 +11,7 @@ use protocol::{TestCase, course::STEPS};
 
 use super::{
     grader::Grader,
-    result::{RunGrade, Status, TestGrade, is_inconclusive},
+    result::{RunGrade, Status, TestGrade},
     score_sheet::ScoreSheet,
 };
 
@@ -40,7 +40,7 @@ impl OmittedTests {
         });
         let omitted = self.of_same_part(skipped).map(|test| match &test.run {
             None => Status::NotRun,
-            Some(RunGrade { failure: Some(it), .. }) if is_inconclusive(it) => Status::Ungraded,
+            Some(run) if run.is_inconclusive() => Status::Ungraded,
             Some(RunGrade { failure: Some(_), .. }) => Status::Failed,
             Some(run) if run.has_passed() => Status::Passed,
             Some(_) => Status::Skipped,
@@ -58,8 +58,8 @@ impl OmittedTests {
         skipped: &'a TestGrade,
         tests: &'a [TestGrade],
     ) -> Option<&'a str> {
-        let mut failures = self.runs_for(skipped).filter_map(|run| run.failure.as_ref());
-        let omitted = failures.find(|failure| is_inconclusive(failure));
+        let omitted = self.runs_for(skipped).find(|run| run.is_inconclusive());
+        let omitted = omitted.and_then(|run| run.failure.as_ref());
         let graded = || graded_official_tests(skipped, tests).find_map(TestGrade::ungraded_reason);
         omitted.map(|failure| &*failure.message).or_else(graded)
     }
@@ -91,6 +91,13 @@ impl OmittedTests {
     pub(super) fn record(&mut self, case: &TestCase, run: RunGrade) {
         if let Some(test) = self.0.iter_mut().find(|test| test.case == *case) {
             test.run = Some(run);
+        }
+    }
+
+    /// Records `run` for every test that has had none.
+    pub(super) fn record_for_remaining_tests(&mut self, run: &RunGrade) {
+        for test in &mut self.0 {
+            test.run.get_or_insert_with(|| run.clone());
         }
     }
 

@@ -217,8 +217,8 @@ fn path_error(path: &Path, error: &io::Error) -> anyhow::Error {
 /// them, and the late penalty in percent. A submission is graded again if those bytes change.
 ///
 /// The late penalty is not one of these inputs, because it is deducted afterwards and needs no
-/// regrading. Time limits are left out too, because a submission that ran out of time is not graded
-/// yet anyway.
+/// regrading. Time limits are left out too if a submission that ran out of time is not graded yet
+/// anyway.
 fn read_policy_and_late_penalty(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
     let mut rules = env::var_os(HIDDEN_SEEDS_ENV_VAR).unwrap_or_default().into_encoded_bytes();
     let Some(policy) = policy else { return Ok((rules, 0.0)) };
@@ -226,10 +226,14 @@ fn read_policy_and_late_penalty(policy: Option<&Path>) -> Result<(Vec<u8>, f64)>
     let table = plain_text::decode(&bytes).ok().and_then(|text| text.parse::<DocumentMut>().ok());
     // Leave an invalid policy to `lab grade`, which gives a better error message.
     let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0)) };
-    remove_settings(&mut table, "limits", &["total_seconds", "build_seconds"]);
+    let out_of_time = table.get("limits").and_then(|limits| limits.get("out_of_time"));
+    let fails_out_of_time = out_of_time.and_then(Item::as_str) == Some("failed");
+    if !fails_out_of_time {
+        remove_settings(&mut table, "limits", &["total_seconds", "build_seconds", "out_of_time"]);
+    }
     // On the real clock, a run fails if it exceeds `wall_seconds`. The setting can therefore be
     // ignored only if the policy does not use that clock.
-    if !uses_real_clock(&table) {
+    if !fails_out_of_time && !uses_real_clock(&table) {
         remove_settings(&mut table, "defaults", &["wall_seconds"]);
     }
     let late = table.remove("late");

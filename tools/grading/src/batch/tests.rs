@@ -157,6 +157,12 @@ fn a_second_run_grades_only_changed_submissions() {
         (PASSED, 0),
         "raising the time limits must not cause regrading"
     );
+    for (total, wall) in [(7, 90), (8, 90), (8, 91)] {
+        let limits = format!("[limits]\nout_of_time = 'failed'\ntotal_seconds = {total}");
+        let policy = format!("{limits}\n[defaults]\nwall_seconds = {wall}");
+        fs::write(stage.path("policy.toml"), &policy).expect("written");
+        assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (PASSED, 3), "{policy}");
+    }
     assert!(!stage.path("clashes").exists(), "two processes used the same build folder at once");
     let built = fs::read_to_string(stage.path("built")).expect("one worker has built the tests");
     assert_eq!(

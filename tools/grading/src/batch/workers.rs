@@ -62,7 +62,11 @@ pub(super) async fn grade_remaining_submissions(
         .iter()
         .take(batch.jobs)
         .map(|_| BuildSlot::lock_first_free(&batch.cache))
-        .collect::<io::Result<_>>()?;
+        .collect::<io::Result<_>>()
+        .map_err(|error| {
+            crate::build::describe_denied_access(&error, &batch.cache)
+                .map_or(error, io::Error::other)
+        })?;
     let built = slots
         .iter()
         .map(|slot| slot.folder.clone())

@@ -54,9 +54,18 @@ pub(super) struct SeedsSection {
 #[serde(deny_unknown_fields)]
 pub(super) struct LimitsSection {
     pub(super) total_seconds: Option<Spanned<f64>>,
+    pub(super) out_of_time: Option<OutOfTime>,
     pub(super) build_seconds: Option<Spanned<f64>>,
     pub(super) file_mb: Option<Spanned<u64>>,
     pub(super) processes: Option<Spanned<u64>>,
+}
+
+/// What becomes of a test that runs out of time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum OutOfTime {
+    Ungraded,
+    Failed,
 }
 
 /// The late penalty, which `lab grade-all` deducts from the points of the tests.

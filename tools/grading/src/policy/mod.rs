@@ -57,6 +57,8 @@ pub(super) struct Policy {
     pub(super) omitted_official_tests: Vec<TestCase>,
     /// The time limit for grading one submission, if the policy sets one.
     pub(super) total: Option<Duration>,
+    /// Whether a test that runs out of time fails, instead of staying ungraded.
+    pub(super) fails_out_of_time: bool,
     /// The wall time limit for the build.
     pub(super) build: Duration,
     /// Who may see the build's output and the notes.

@@ -12,7 +12,7 @@ use toml::Spanned;
 
 use super::{
     AllowedCrates, DEFAULT_POLICY_TOML, Policy, PolicySource, Scope, ScoringRule,
-    file::PolicyFile,
+    file::{OutOfTime, PolicyFile},
     sections::{Layers, Sections, full_name},
     seeds::Seeds,
     unused,
@@ -151,6 +151,7 @@ pub(super) fn plan_policy(
         tests,
         omitted_official_tests,
         total: total.map(|total| planner.validate_seconds("total_seconds", total)).transpose()?,
+        fails_out_of_time: file.limits.out_of_time == Some(OutOfTime::Failed),
         build: planner.validate_seconds("build_seconds", build)?,
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_penalty_percent()?,

@@ -54,6 +54,7 @@ fn example_run(seed: u64, message: Option<&str>) -> RunGrade {
         warning: None,
         isolated: false,
         failure,
+        is_failed_for_time: false,
         possible_machine_fault: None,
         sections,
         seconds: 3.5,

@@ -1,5 +1,5 @@
 //! Tests of how runs become points. Runs are given as text, in which `+` passes, `-` fails, `s` is
-//! skipped, and `?` meets a fault of the machine.
+//! skipped, `z` is too slow, and `?` meets a fault of the machine.
 
 use protocol::Section;
 use tempfile::TempDir;
@@ -23,6 +23,7 @@ fn run(outcome: char) -> RunGrade {
     match outcome {
         '+' => RunGrade::default(),
         '-' => RunGrade { failure: failure(FailureKind::Check), ..RunGrade::default() },
+        'z' => RunGrade { failure: failure(FailureKind::Slow), ..RunGrade::default() },
         '?' => RunGrade { failure: failure(FailureKind::Machine), ..RunGrade::default() },
         _ => RunGrade { sections: vec![skip], ..RunGrade::default() },
     }
@@ -61,6 +62,37 @@ fn a_test_that_is_cut_short_is_scored_on_its_runs() {
         for notes in [&sheet.grade.notes, &sheet.grade.look_at] {
             assert_eq!(notes.concat().contains(&note), points.is_some(), "{notes:?}");
         }
+    }
+}
+
+#[test]
+fn a_policy_can_fail_what_runs_out_of_time_but_not_a_fault_of_the_machine() {
+    use Status::{Failed, Passed, Skipped, Ungraded};
+    for (rule, runs, by_default, if_failed) in [
+        ("all", "", Ungraded, (Failed, 0.0)),
+        ("all", "+z", Ungraded, (Failed, 0.0)),
+        ("all", "+?", Ungraded, (Ungraded, 0.0)),
+        ("all", "++", Passed, (Passed, 1.0)),
+        ("all", "ss", Ungraded, (Skipped, 0.0)),
+        ("18 of 20", "+-", Ungraded, (Failed, 0.0)),
+        ("fraction", "z+++", Ungraded, (Failed, 0.75)),
+    ] {
+        let grade_with = |setting: &str| {
+            let (mut sheet, _folder) = sheet_for(&format!(
+                "labs = ['2A']\ndefaults.rule = '{rule}'\ntest.TestReElection2A.skip = true\n{setting}"
+            ));
+            record_runs(&mut sheet, 0, runs);
+            sheet.score_unfinished_tests();
+            sheet.finish_at_time_limit("no time is left").expect("the reports can be written");
+            sheet.grade
+        };
+        for default in ["", "limits.out_of_time = 'ungraded'"].map(grade_with) {
+            assert_eq!((default.tests[0].status, default.finished), (by_default, false), "{runs}");
+        }
+        let grade = grade_with("limits.out_of_time = 'failed'");
+        assert_eq!((grade.tests[0].status, grade.tests[0].points), if_failed, "{runs}");
+        assert_eq!(grade.finished, if_failed.0 != Ungraded, "{runs}");
+        assert_eq!(grade.tests[0].ungraded_reason().is_none(), grade.finished, "{runs}");
     }
 }
 

@@ -2,7 +2,8 @@
 //! it too. It never lowers a score silently.
 
 use std::{
-    fs,
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt,
     process::{Child, Command, Stdio},
     thread,
     time::Duration,
@@ -20,11 +21,11 @@ use crate::{
     },
     fixture::{
         GradingFixture, assert_all_failed, assert_all_passed, assert_ungraded,
-        first_failure_message, is_process_running, missing_protections, single_run_policy,
-        stdout_and_stderr, unique_process_marker,
+        first_failure_message, graded_tests, is_process_running, missing_protections,
+        single_run_policy, stdout_and_stderr, unique_process_marker,
     },
     interrupted::send_signal,
-    machine::{skip_without_private_mounts, with_private_mounts, wrapped_in},
+    machine::{SimulatedMachine, skip_without_private_mounts, with_private_mounts, wrapped_in},
 };
 
 /// Returns a submission that is graded on one run of one test. `settings` apply to that test.
@@ -176,4 +177,26 @@ fn a_toolchain_that_cannot_start_in_the_sandbox_is_named() {
     }
     let cause = "rust/bin/cargo cannot be started in the sandbox";
     assert_ungraded(&rig, rig.command().env("PATH", toolchain.join("bin")), cause);
+}
+
+#[test]
+fn an_unwritable_cache_is_named_and_gives_no_score() {
+    let machine = SimulatedMachine { root: false, landlock: true, namespaces: true };
+    if let Some(obstacle) = machine.reason_simulation_is_impossible() {
+        return test_support::skip(format_args!("{obstacle}"));
+    }
+    let rig = GradingFixture::with_reference_raft();
+    let cache = rig.root().join("cache");
+    fs::create_dir(&cache).expect("a folder can be made");
+    fs::set_permissions(&cache, Permissions::from_mode(0o555)).expect("the test owns it");
+    let mut command = Command::new(test_support::lab_program_path());
+    command.args(["grade", "--lab=2A", "--submission"]).arg(rig.submission_folder());
+    command.arg("--out").arg(rig.reports_folder()).arg("--cache").arg(&cache);
+    let output = machine.run_and_capture_output(&command);
+    let said = stdout_and_stderr(&output);
+    assert_eq!(output.status.code(), Some(5), "{said}");
+    assert!(said.contains(&format!("fix: make {} ", cache.display())), "{said}");
+    assert!(!said.contains("points: "), "{said}");
+    let grade = rig.read_grade_json();
+    assert!(graded_tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
 }

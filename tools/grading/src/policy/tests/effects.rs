@@ -10,7 +10,7 @@ use super::*;
 /// A key, and two values for it.
 type Setting = (&'static str, [&'static str; 2]);
 
-const GENERAL_SETTINGS: [(&str, Setting); 14] = [
+const GENERAL_SETTINGS: [(&str, Setting); 15] = [
     ("", ("edition", ["2026", "2022"])),
     ("", ("labs", ["['3A']", "['raft1', 'mr']"])),
     ("", ("extra", ["true", "false"])),
@@ -21,6 +21,7 @@ const GENERAL_SETTINGS: [(&str, Setting); 14] = [
     ("seeds", ("reveal_hidden", ["true", "false"])),
     ("seeds", ("public", ["[5, 6, 7, 8]", "[8, 7, 6, 5]"])),
     ("limits", ("total_seconds", ["100", "200"])),
+    ("limits", ("out_of_time", ["'ungraded'", "'failed'"])),
     ("limits", ("build_seconds", ["100", "200"])),
     ("limits", ("file_mb", ["1", "2"])),
     ("limits", ("processes", ["10", "20"])),

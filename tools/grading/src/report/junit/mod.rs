@@ -9,7 +9,7 @@ use runner::failure;
 
 use super::describe;
 use crate::{
-    result::{BuildOutcome, Grade, RunGrade, Status, TestGrade, is_inconclusive},
+    result::{BuildOutcome, Grade, RunGrade, Status, TestGrade},
     text::first_line,
 };
 
@@ -76,7 +76,7 @@ fn junit_status(test: &TestGrade) -> TestCaseStatus {
             Some((run, first)) => {
                 let text = describe::failed_run_report(test, run, first);
                 failure_status(
-                    junit_failure_kind(first),
+                    junit_failure_kind(run),
                     failure::failure_kind_name(first.kind),
                     first_line(&first.message),
                     &text,
@@ -108,7 +108,7 @@ fn skipped_status(why: &str) -> TestCaseStatus {
 
 /// Converts a failed run to a JUnit rerun, which is how further runs of one test are reported.
 fn to_junit_rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
-    let mut rerun = TestRerun::new(junit_failure_kind(failure));
+    let mut rerun = TestRerun::new(junit_failure_kind(run));
     rerun
         .set_time(seconds_to_duration(run.wall_seconds))
         .set_type(failure::failure_kind_name(failure.kind));
@@ -119,8 +119,8 @@ fn to_junit_rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRe
 }
 
 /// Classifies a failure as a JUnit error if it is not the submission's fault.
-fn junit_failure_kind(failure: &Failure) -> NonSuccessKind {
-    if is_inconclusive(failure) { NonSuccessKind::Error } else { NonSuccessKind::Failure }
+fn junit_failure_kind(run: &RunGrade) -> NonSuccessKind {
+    if run.is_inconclusive() { NonSuccessKind::Error } else { NonSuccessKind::Failure }
 }
 
 /// Converts seconds to a duration. Invalid values, such as NaN, become zero.
