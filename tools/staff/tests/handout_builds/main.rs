@@ -22,7 +22,9 @@
 //! | `warnings` | checks that the compiler warns of real mistakes |
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
 //! | `updated` | builds a workspace of an earlier release after `make update` |
+//! | `benchmark` | follows the manual's section about benchmarks, unless `LAB_TEST_ONCE` is set |
 
+mod benchmark;
 mod cargo_test;
 mod commands;
 mod journey;
@@ -108,6 +110,13 @@ fn old_solutions_and_the_handouts_of_single_labs_build() {
     run_selected_checks("labs", checks);
 }
 
+#[test]
+fn the_manual_sets_up_a_task_for_a_benchmark() {
+    if includes_repetitions() && is_check_selected("benchmark") {
+        benchmark::check_task_for_benchmark();
+    }
+}
+
 /// Runs the selected checks one after the other, in a folder of this name. It continues after a
 /// failure, so that one slow run shows every handout that is broken.
 fn run_selected_checks(folder: &str, mut checks: Vec<Check>) {
@@ -189,7 +198,7 @@ fn handouts_in_build_order() -> Vec<(String, HandoutScope)> {
 }
 
 /// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
-/// some, as in `PARTS='2A blank-3 2026 all-targets released updated no-guidance'`.
+/// some, as in `PARTS='2A blank-3 2026 all-targets released updated no-guidance benchmark'`.
 fn is_check_selected(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()
