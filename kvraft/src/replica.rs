@@ -29,6 +29,7 @@ impl<S: StateMachine> Replica<S> {
         machine: S,
         persister: Persister,
         raft_state_bytes_max: Option<usize>,
+        write_snapshot: WriteSnapshot<S>,
     ) -> Self {
         let snapshot = persister.read_snapshot();
         let mut replica = Replica {
@@ -37,7 +38,7 @@ impl<S: StateMachine> Replica<S> {
             raft_state_bytes_max,
             applied_bytes: 0,
             snapshot_bytes: 0,
-            write_snapshot: |machine, out| machine.snapshot(out),
+            write_snapshot,
         };
         if !snapshot.is_empty() {
             replica.install_snapshot(&snapshot);

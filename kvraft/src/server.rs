@@ -5,7 +5,10 @@ use labgob::VariantDigest;
 use raft::{Persister, Raft, RaftEnd, ServerId};
 
 use crate::{
-    machine::StateMachine, replica::restore, rsm::Rsm, service::create_rpc_service,
+    machine::StateMachine,
+    replica::{Replica, restore},
+    rsm::Rsm,
+    service::create_rpc_service,
     session::ExactlyOnce,
 };
 
@@ -37,9 +40,13 @@ impl<S: StateMachine + Default> Server<S> {
         persister: Persister,
         raft_state_bytes_max: Option<usize>,
     ) -> Server<S> {
-        let server = Self::start_with(peers, me, persister, raft_state_bytes_max, S::default());
-        server.rsm.shared.lock_replica().write_snapshot = write_snapshot_with_trial;
-        server
+        let replica = Replica::from_stored_snapshot(
+            ExactlyOnce::new(S::default()),
+            persister,
+            raft_state_bytes_max,
+            write_snapshot_with_trial,
+        );
+        Server { rsm: Rsm::from_replica(peers, me, replica) }
     }
 }
 
@@ -52,12 +59,13 @@ impl<S: StateMachine> Server<S> {
         raft_state_bytes_max: Option<usize>,
         machine: S,
     ) -> Server<S> {
-        let rsm = Rsm::make(peers, me, persister, raft_state_bytes_max, ExactlyOnce::new(machine));
-        rsm.shared.lock_replica().write_snapshot = |machine, out| {
-            drop_unreadable_outputs(machine);
-            machine.snapshot(out);
-        };
-        Server { rsm }
+        let replica = Replica::from_stored_snapshot(
+            ExactlyOnce::new(machine),
+            persister,
+            raft_state_bytes_max,
+            write_snapshot,
+        );
+        Server { rsm: Rsm::from_replica(peers, me, replica) }
     }
 
     /// Returns the replicated state machine.
@@ -97,7 +105,13 @@ fn drop_unreadable_outputs<S: StateMachine>(machine: &mut ExactlyOnce<S>) {
     }
 }
 
-/// Writes a snapshot into the empty buffer `out`. If it is small, restores it on trial.
+/// Writes a snapshot into the empty buffer `out`, without the outputs that could not be read back.
+fn write_snapshot<S: StateMachine>(machine: &mut ExactlyOnce<S>, out: &mut Vec<u8>) {
+    drop_unreadable_outputs(machine);
+    machine.snapshot(out);
+}
+
+/// Like [`write_snapshot`], but also restores the snapshot on trial if it is small.
 ///
 /// # Panics
 /// Panics if the trial fails.

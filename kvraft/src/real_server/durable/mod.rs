@@ -199,7 +199,9 @@ impl<S: StateMachine> Shared<S> {
         let (Some(copy), ApplyMsg::Snapshot { index, snapshot, .. }) = (copy, &message) else {
             return self.apply_message(message);
         };
-        let mut replica = Replica::from_stored_snapshot(copy, Persister::new(), None);
+        let write_snapshot = self.lock_replica().write_snapshot;
+        let mut replica =
+            Replica::from_stored_snapshot(copy, Persister::new(), None, write_snapshot);
         replica.install_snapshot(snapshot);
         // Freeing a large state takes a while, so do it after the lock has been released.
         let old_state = self.lock_replica().replace_state_machine(replica);
