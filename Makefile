@@ -1,5 +1,12 @@
-# The labs of MIT's 6.824 in Rust. `make help` lists the targets, and `make help TARGET=test-2A`
-# explains one target and its variables. The work is done by the build driver in tools/xtask.
+# The labs of MIT's 6.824 in Rust. These commands test the labs of Spring 2022:
+#
+#   make test-1                       MapReduce
+#   make test-2A to make test-2D      Raft
+#   make test-3A and make test-3B     the key/value service
+#   make test-4A and make test-4B     the shard controller and the sharded service
+#
+# `make help` lists the targets of this workspace, including those of Spring 2026, and
+# `make help TARGET=next` explains one. The work is done by the build driver in tools/xtask.
 
 # Returns the values of one field in the table of labs. They let a shell complete target names.
 column = $(shell sed -n 's/^ *$(1): //p' tools/course/src/lib.rs | tr -cs 'A-Za-z0-9' ' ')

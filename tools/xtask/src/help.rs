@@ -1,6 +1,9 @@
 //! Prints the text of `make help`.
 
-use std::io::{self, Write};
+use std::{
+    io::{self, Write},
+    path::Path,
+};
 
 use course::{Edition, Lab};
 use xtask::{
@@ -94,7 +97,16 @@ fn overview(is_complete: bool) -> String {
 }
 
 fn row(target: &Target) -> String {
-    format!("  {:15} {}\n", target.name, target.summary)
+    let examples = if target.name == "test-PART" { test_targets() } else { String::new() };
+    format!("  {:15} {}\n{examples}", target.name, target.summary)
+}
+
+/// Lists the target that tests each step of the workspace's edition, such as `test-2A`.
+fn test_targets() -> String {
+    let labs = WorkspaceKind::current().edition().labs();
+    let steps = labs.filter(|lab| lab.has_tests_in_workspace(Path::new("."))).flat_map(Lab::steps);
+    let names: Vec<_> = steps.map(|step| format!("test-{}", step.name)).collect();
+    wrap(&names.join(" "), "    ", "    ", SCREEN_COLUMNS)
 }
 
 /// Returns a row for each main target, followed by the names of the others.
