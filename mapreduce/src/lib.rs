@@ -36,8 +36,10 @@
 //!
 //! # What you can skip
 //!
-//! The folder `real_jobs` has the sockets, the options, checkpoints and text encodings. To read
-//! the other files, you only need to know what these of its types stand for:
+//! The folder `real_jobs` has the two entry points, [`coordinator::run`] and [`worker::run`], and
+//! `WorkerRpcHandler`, which receives the RPCs. You can skip the rest of it: the sockets, the
+//! options, checkpoints and text encodings. To read the other files, you only need to know what
+//! these of its types stand for:
 //!
 //! | type | meaning |
 //! | --- | --- |

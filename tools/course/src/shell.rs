@@ -70,8 +70,8 @@ mod tests {
     /// sets all of these variables. It then sets only two, one of them to an empty value.
     #[test]
     fn a_printed_command_repeats_the_solution_variables() {
-        let all = " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv \
-            KVSRV1=kvsrv1 KVRAFT1=kvraft1 SHARDKV1=shardkv1 ISOLATE=isolate DISK=disk";
+        let all = " MAPREDUCE=mapreduce RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler \
+            SHARDKV=shardkv KVSRV1=kvsrv1 KVRAFT1=kvraft1 SHARDKV1=shardkv1 ISOLATE=isolate DISK=disk";
         assert_eq!(format_make_variables(|name| Some(name.to_lowercase())), all);
         let one = |name: &str| match name {
             "RAFT" => Some("my raft".to_owned()),

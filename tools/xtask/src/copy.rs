@@ -24,7 +24,10 @@ use crate::{
 };
 
 const MANIFEST_FILE_NAME: &str = "Cargo.toml";
+const MAPREDUCE_CRATE_NAME: &str = "mapreduce";
 const RAFT_CRATE_NAME: &str = "raft";
+/// The folder from which the crate of a blank handout of Lab 1 is made. Handouts do not have it.
+const BLANK_MAPREDUCE_FOLDER: &str = "tools/handout/blank-solutions/mapreduce";
 /// Large folders that no build reads.
 const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/mutants"];
 /// The name and folder of the empty crate whose version identifies a copy.
@@ -57,8 +60,20 @@ const FRAMEWORK_CRATE_FOLDERS: [&str; 18] = [
 pub struct Replacement {
     /// The name of the crate, such as `raft`.
     pub name: &'static str,
-    /// The folder with its manifest: absolute, or relative to the root of the workspace.
+    /// The crate's folder: absolute, or relative to the root of the workspace.
     pub folder: PathBuf,
+}
+
+impl Replacement {
+    /// Returns whether the folder is not a whole crate, but has only the files that a student
+    /// writes in a blank handout of Lab 1, and the workspace at `root` can add the others.
+    pub fn is_partial_mapreduce(&self, root: &Path) -> bool {
+        let has = |path| root.join(&self.folder).join(path).is_file();
+        self.name == MAPREDUCE_CRATE_NAME
+            && has("src/lib.rs")
+            && !has(MANIFEST_FILE_NAME)
+            && root.join(BLANK_MAPREDUCE_FOLDER).is_dir()
+    }
 }
 
 /// The folder, in the target folder, that has one folder for each copy.
@@ -126,7 +141,10 @@ impl WorkspaceCopy {
         };
         let skip = |path: &Path| folders().any(|folder| path == Path::new(folder));
         let mut files = files::list_files_to_copy(root, Path::new(""), &skip)?;
-        for Replacement { name, folder } in replacements {
+        for replacement @ Replacement { name, folder } in replacements {
+            if replacement.is_partial_mapreduce(root) {
+                files.extend(provided_mapreduce_files(root)?);
+            }
             files.extend(files::list_files_to_copy(
                 &root.join(folder),
                 Path::new(reference_solution_folder(name)),
@@ -270,6 +288,18 @@ fn with_marker_dependency(manifest: String, name: &Path) -> String {
 /// Returns the folder of the reference solution with this crate name.
 fn reference_solution_folder(name: &'static str) -> &'static str {
     course::lab_of_crate(name).map_or(name, |lab| lab.solution_folder)
+}
+
+/// Returns the files that a student does not write in a blank handout of Lab 1: the programs, the
+/// RPC module, the folder `given` and, as in grading, the reference's manifest.
+fn provided_mapreduce_files(root: &Path) -> io::Result<OriginalPathByCopyPath> {
+    let list = |from: &Path, to: &Path| files::list_files_to_copy(&root.join(from), to, &|_| false);
+    let folder = Path::new(reference_solution_folder(MAPREDUCE_CRATE_NAME));
+    let (given, manifest) = (folder.join("src/given"), folder.join(MANIFEST_FILE_NAME));
+    let mut files = list(Path::new(BLANK_MAPREDUCE_FOLDER), folder)?;
+    files.extend(list(&given, &given)?);
+    files.insert(manifest.clone(), root.join(manifest));
+    Ok(files)
 }
 
 /// Returns the files that a Raft from an older handout needs in order to use today's storage.

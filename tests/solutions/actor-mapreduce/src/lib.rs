@@ -5,6 +5,7 @@
 //! `rpc`.
 
 mod coordinator;
+#[allow(dead_code, reason = "this solution uses only some of the given code")]
 mod given;
 pub mod rpc;
 mod worker;

@@ -7,6 +7,7 @@
 //! `rpc`, which opens a connection for each call and handles it on a new thread.
 
 mod coordinator;
+#[allow(dead_code, reason = "this solution uses only some of the given code")]
 mod given;
 pub mod rpc;
 mod worker;

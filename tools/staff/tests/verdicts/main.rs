@@ -91,7 +91,8 @@ fn classic_crate_with_violations(lab: &Lab) -> Replacement {
 /// unless `MISTAKE` selects one.
 fn classic_crates() -> &'static [Replacement] {
     static COPIES: OnceLock<Vec<Replacement>> = OnceLock::new();
-    COPIES.get_or_init(|| course::replaceable_labs().map(classic_crate_with_violations).collect())
+    let labs = course::replaceable_labs().filter(|lab| lab.simulated);
+    COPIES.get_or_init(|| labs.map(classic_crate_with_violations).collect())
 }
 
 /// Returns the actor solutions. They contain planted bugs, but are correct unless `MISTAKE` selects
@@ -106,12 +107,14 @@ fn actor_crates() -> &'static [Replacement] {
     })
 }
 
-/// Returns the Raft among `crates`, and the variables that select the others.
+/// Returns the Raft among `crates` (or the reference's), and the variables that select the
+/// others.
 fn stack_of(crates: &[Replacement]) -> (Solution, String) {
     let (raft, services): (Vec<_>, Vec<_>) = crates.iter().partition(|copy| copy.name == "raft");
     let variable = |it: &Replacement| format!("{}={}", it.name.to_uppercase(), it.folder.display());
     let services: Vec<_> = services.into_iter().map(variable).collect();
-    (Solution::named(&raft[0].folder.to_string_lossy()), services.join(" "))
+    let raft = raft.first().map(|raft| raft.folder.to_string_lossy()).unwrap_or_default();
+    (Solution::named(&raft), services.join(" "))
 }
 
 /// Returns the stack of [`classic_crates`]. All tests share its one build.

@@ -1,7 +1,4 @@
-//! Builds the classic and the actor solution of Lab 1, and checks the reports of its failures.
-//!
-//! The suite runs the `mrcoordinator` and `mrworker` in its own folder. So one build of the suite
-//! is copied beside the programs of each solution.
+//! Tests the classic and the actor solution of Lab 1, and checks the reports of its failures.
 
 use std::{
     env, fs,
@@ -18,15 +15,12 @@ use protocol::{
 };
 use serde_json::Value;
 use test_support::{assert_contains_all, output_to_string};
-use xtask::{
-    cargo::{self, Metadata},
-    copy::{Replacement, WorkspaceCopy},
-};
+use xtask::copy::Replacement;
 
 use crate::{
-    Solution, patched_copies,
+    Solution, build_lab_program, classic_crate_with_violations,
     rules::{Trial, assert_no_faults},
-    run_successfully, workspace,
+    workspace,
 };
 
 const CRATE: &str = "mapreduce";
@@ -41,62 +35,33 @@ pub(crate) fn has_second_file_system() -> bool {
     device(Path::new("/dev/shm")).is_some_and(|other| Some(other) != device(&env::temp_dir()))
 }
 
-/// Copies files and folders into `folder`.
-fn copy_into(folder: &Path, originals: impl IntoIterator<Item = PathBuf>) {
-    run_successfully(Command::new("cp").arg("-RL").args(originals).arg(folder));
-}
-
-/// Builds the programs of one design, and returns a copy of `lab` that tests them.
-fn build(design: &str, patches: &[&str]) -> PathBuf {
-    // An empty `RAFT=` replaces nothing, so this builds `lab` and the suite in the workspace.
-    let reference = Solution::named("");
-    reference.assert_make_passes(&format!("next LAB={} LAB_DRY_RUN=1", lab().name));
-
-    let (root, name) = (workspace(), format!("{design}-{CRATE}"));
-    let scratch = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&name);
-    let programs = scratch.join("programs");
-    fs::remove_dir_all(&programs).ok();
-    fs::create_dir_all(&programs).expect("the folder can be made");
-
-    // The design has only the files that a student writes in a blank handout.
-    let [folder] = patched_copies(&name, [&name], patches).map(|copy| root.join(copy));
-    let blank = root.join("tools/handout/blank-solutions/mapreduce/src");
-    let provided = [blank.join("bin"), blank.join("rpc.rs"), root.join("mapreduce/src/given")];
-    copy_into(&folder.join("src"), provided);
-    copy_into(&folder, [root.join("mapreduce/Cargo.toml")]);
-
-    let (copy, target) = (scratch.join("workspace"), scratch.join("target"));
-    WorkspaceCopy::new(&root, &[Replacement { name: CRATE, folder }])
-        .and_then(|plan| plan.write(&copy, &name, &|path| fs::read(path)))
-        .expect("the workspace can be copied");
-    let metadata = Metadata::query_in_folder(&root).expect("cargo knows the workspace");
-    let mut cargo = cargo::command();
-    cargo.env("CARGO_BUILD_BUILD_DIR", &metadata.build_dir).env("CARGO_TARGET_DIR", &target);
-    cargo.args(["build", "--quiet", "--workspace"]).current_dir(copy);
-    run_successfully(cargo.args(lab().programs.iter().flat_map(|name| ["--bin", name])));
-
-    copy_into(&programs, lab().programs.iter().map(|name| target.join("debug").join(name)));
-    let built = metadata.target_dir.join("debug");
-    copy_into(&programs, ["lab", lab().suite].map(|name| built.join(name)));
-    programs.join("lab")
-}
-
 /// Returns `lab` for the classic solution. It has the violations, but is correct unless `MISTAKE`
 /// selects one.
 pub(crate) fn classic() -> &'static Path {
     static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
-    PROGRAM.get_or_init(|| build("classic", &["violations/mapreduce"]))
+    PROGRAM.get_or_init(|| build_lab_program(&[classic_crate_with_violations(lab())], lab()))
 }
 
 /// `rules` checks the classic solution in the first edition, so this takes the last.
 #[test]
 fn the_actor_solution_keeps_every_rule() {
-    let program = build("actor", &[]);
     let lab = LABS.iter().rfind(|lab| lab.solution == CRATE).expect("this lab exists");
+    let actor = Replacement { name: CRATE, folder: "tests/solutions/actor-mapreduce".into() };
+    let program = build_lab_program(&[actor], lab);
     let places = lab.steps().flat_map(|step| milestones_of(step).iter().map(move |it| (step, it)));
     assert_no_faults(places, |(step, milestone)| {
         Trial { step, milestone, violation: None, seed: 1 }.find_fault(&program)
     });
+}
+
+/// The actor solution's build is shared with the test above. Only the reference has the white-box
+/// test, so its absence shows that the reference was replaced.
+#[test]
+fn a_short_name_selects_a_solution_in_place_of_the_reference() {
+    let make = Solution::named("");
+    make.assert_make_passes("test-1 MAPREDUCE=actor TEST=wc");
+    let output = make.make("test-1 MAPREDUCE=actor ARGS=--extra TEST=bad.arguments");
+    assert_contains_all(&output_to_string(&output.stderr), &["Error 4"]);
 }
 
 /// Runs one test of the classic solution with a violation, and returns the record of the run.

@@ -17,6 +17,12 @@ use crate::{
 /// Implements `make wc`: counts words with a MapReduce coordinator and two workers.
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     request.check_paths(&["CORPUS"])?;
+    if request.get("MAPREDUCE").is_some() {
+        return Err(Failure::usage_error(
+            "`make wc` passes options that only the reference's programs have, so it cannot be \
+             used with MAPREDUCE=; `make test-1 TEST=wc` counts words with any solution",
+        ));
+    }
     let build = BuildConfiguration::new(request)?;
     let programs = build.build_programs_for_run(&["mrcoordinator", "mrsequential", "mrworker"])?;
     if xtask::is_dry_run() {
