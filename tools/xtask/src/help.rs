@@ -16,18 +16,8 @@ use xtask::{
 use crate::{build::replacement_examples, find_target, process::Result, request::MakeInvocation};
 
 /// The targets that the short overview describes. It only names the others.
-const MAIN_TARGETS: [&str; 10] = [
-    "next",
-    "progress",
-    "test-PART",
-    "test",
-    "hand-in",
-    "hint",
-    "logs",
-    "handout",
-    "grade",
-    "grade-all",
-];
+const MAIN_TARGETS: [&str; 9] =
+    ["next", "progress", "test-PART", "test", "hand-in", "hint", "logs", "handout", "grade"];
 
 /// The width of the smallest usual terminal.
 const SCREEN_COLUMNS: usize = 80;

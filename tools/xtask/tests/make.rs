@@ -169,6 +169,8 @@ fn the_help_fits_on_one_screen_and_says_how_to_see_all_targets() {
     let short = workspace.run_shell_command(0, &format!("{make} help"));
     assert!(short.lines().count() < 24 && short.lines().all(|line| line.len() <= 80), "{short}");
     assert!(short.lines().last().is_some_and(|line| line.contains("`make help ALL=1`")), "{short}");
+    let labs = "test-1 test-2A test-2B test-2C test-2D test-3A test-3B test-4A test-4B\n";
+    assert!(short.contains(labs), "{short}");
     let complete = workspace.run_shell_command(0, &format!("{make} help ALL=1"));
     for target in targets::all() {
         assert!(complete.contains(&format!("\n  {} ", target.name)), "{target:?}");
