@@ -5,8 +5,6 @@
 //! Tests that depend on the reference solution's internals are in `inside`. They do not run against
 //! other solutions.
 
-#![deny(unconditional_recursion)]
-
 use kvraft::{KvClerk, KvServer};
 use labrpc::End;
 use raft::{Persister, Raft, RaftEnd, ServerId};
@@ -49,36 +47,87 @@ impl Server for KvServer {
         persister: Persister,
         maxraftstate: Option<usize>,
     ) -> Self {
-        KvServer::start(peers, me, persister, maxraftstate)
+        calls::start(peers, me, persister, maxraftstate)
     }
 
     fn raft(&self) -> &Raft {
-        KvServer::raft(self)
+        calls::raft(self)
     }
 
     fn services(&self) -> labrpc::Server {
-        KvServer::services(self)
+        calls::services(self)
     }
 
     fn kill(&self) {
-        KvServer::kill(self);
+        calls::kill(self);
     }
 }
 
 impl Clerk for KvClerk {
     fn new(servers: &[End]) -> Self {
-        KvClerk::new(servers)
+        calls::new_clerk(servers)
     }
 
     fn get(&mut self, key: &str) -> impl Future<Output = String> + Send {
-        KvClerk::get(self, key)
+        calls::get(self, key)
     }
 
     fn put(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send {
-        KvClerk::put(self, key, value)
+        calls::put(self, key, value)
     }
 
     fn append(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send {
-        KvClerk::append(self, key, value)
+        calls::append(self, key, value)
+    }
+}
+
+/// Calls the solution's methods where the traits above are not in scope. Inside their `impl`, the
+/// call of a missing method would find the trait's own, and the compiler would report a cycle.
+mod calls {
+    use super::{End, KvClerk, KvServer, Persister, Raft, RaftEnd, ServerId};
+
+    pub(super) fn start(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> KvServer {
+        KvServer::start(peers, me, persister, maxraftstate)
+    }
+
+    pub(super) fn raft(server: &KvServer) -> &Raft {
+        KvServer::raft(server)
+    }
+
+    pub(super) fn services(server: &KvServer) -> labrpc::Server {
+        KvServer::services(server)
+    }
+
+    pub(super) fn kill(server: &KvServer) {
+        KvServer::kill(server);
+    }
+
+    pub(super) fn new_clerk(servers: &[End]) -> KvClerk {
+        KvClerk::new(servers)
+    }
+
+    pub(super) fn get(clerk: &mut KvClerk, key: &str) -> impl Future<Output = String> + Send {
+        KvClerk::get(clerk, key)
+    }
+
+    pub(super) fn put(
+        clerk: &mut KvClerk,
+        key: &str,
+        value: &str,
+    ) -> impl Future<Output = ()> + Send {
+        KvClerk::put(clerk, key, value)
+    }
+
+    pub(super) fn append(
+        clerk: &mut KvClerk,
+        key: &str,
+        value: &str,
+    ) -> impl Future<Output = ()> + Send {
+        KvClerk::append(clerk, key, value)
     }
 }

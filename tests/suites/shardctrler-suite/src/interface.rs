@@ -3,8 +3,6 @@
 //! together with the types of the course's `common.go`: `Config { num, shards, groups }`,
 //! `N_SHARDS`, `Gid` and `ConfigNum`. It may use any internal design.
 
-#![deny(unconditional_recursion)]
-
 use std::{collections::BTreeMap, fmt::Display};
 
 use labrpc::End;
@@ -57,37 +55,79 @@ impl Server for ShardCtrlerServer {
     }
 
     fn raft(&self) -> &Raft {
-        ShardCtrlerServer::raft(self)
+        calls::raft(self)
     }
 
     fn services(&self) -> labrpc::Server {
-        ShardCtrlerServer::services(self)
+        calls::services(self)
     }
 
     fn kill(&self) {
-        ShardCtrlerServer::kill(self);
+        calls::kill(self);
     }
 }
 
 impl Clerk for shardctrler::Clerk {
     fn new(servers: &[End]) -> Self {
-        shardctrler::Clerk::new(servers)
+        calls::new_clerk(servers)
     }
 
     fn query(&mut self, num: ConfigNum) -> impl Future<Output = Config> + Send {
-        shardctrler::Clerk::query(self, num)
+        calls::query(self, num)
     }
 
     async fn join(&mut self, servers: BTreeMap<Gid, Vec<String>>) -> Answer {
-        shardctrler::Clerk::join(self, servers).await.into_answer()
+        calls::join(self, servers).await
     }
 
     async fn leave(&mut self, gids: &[Gid]) -> Answer {
-        shardctrler::Clerk::leave(self, gids).await.into_answer()
+        calls::leave(self, gids).await
     }
 
     async fn move_shard(&mut self, shard: usize, gid: Gid) -> Answer {
-        shardctrler::Clerk::move_shard(self, shard, gid).await.into_answer()
+        calls::move_shard(self, shard, gid).await
+    }
+}
+
+/// Calls the solution's methods where the traits above are not in scope. Inside their `impl`, the
+/// call of a missing method would find the trait's own, and the compiler would report a cycle.
+mod calls {
+    use shardctrler::Clerk;
+
+    use super::{
+        Answer, BTreeMap, Config, ConfigNum, End, Gid, IntoAnswer, Raft, ShardCtrlerServer,
+    };
+
+    pub(super) fn raft(server: &ShardCtrlerServer) -> &Raft {
+        ShardCtrlerServer::raft(server)
+    }
+
+    pub(super) fn services(server: &ShardCtrlerServer) -> labrpc::Server {
+        ShardCtrlerServer::services(server)
+    }
+
+    pub(super) fn kill(server: &ShardCtrlerServer) {
+        ShardCtrlerServer::kill(server);
+    }
+
+    pub(super) fn new_clerk(servers: &[End]) -> Clerk {
+        Clerk::new(servers)
+    }
+
+    pub(super) fn query(clerk: &mut Clerk, num: ConfigNum) -> impl Future<Output = Config> + Send {
+        Clerk::query(clerk, num)
+    }
+
+    pub(super) async fn join(clerk: &mut Clerk, servers: BTreeMap<Gid, Vec<String>>) -> Answer {
+        Clerk::join(clerk, servers).await.into_answer()
+    }
+
+    pub(super) async fn leave(clerk: &mut Clerk, gids: &[Gid]) -> Answer {
+        Clerk::leave(clerk, gids).await.into_answer()
+    }
+
+    pub(super) async fn move_shard(clerk: &mut Clerk, shard: usize, gid: Gid) -> Answer {
+        Clerk::move_shard(clerk, shard, gid).await.into_answer()
     }
 }
 

@@ -16,8 +16,6 @@
 //! pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 //! ```
 
-#![deny(unconditional_recursion)]
-
 use labrpc::End;
 use raft::Raft;
 use shardkv::{MakeEnd, Place, ShardKvServer};
@@ -49,37 +47,85 @@ pub trait Clerk: Send + 'static {
 
 impl Server for ShardKvServer {
     fn start(place: Place) -> Self {
-        ShardKvServer::start(place)
+        calls::start(place)
     }
 
     fn raft(&self) -> &Raft {
-        ShardKvServer::raft(self)
+        calls::raft(self)
     }
 
     fn services(&self) -> labrpc::Server {
-        ShardKvServer::services(self)
+        calls::services(self)
     }
 
     fn kill(&self) {
-        ShardKvServer::kill(self);
+        calls::kill(self);
     }
 }
 
 impl Clerk for shardkv::Clerk {
     fn new(controller: &[End], make_end: MakeEnd) -> Self {
-        shardkv::Clerk::new(controller, make_end)
+        calls::new_clerk(controller, make_end)
     }
 
     fn get(&mut self, key: &str) -> impl Future<Output = String> + Send {
-        shardkv::Clerk::get(self, key)
+        calls::get(self, key)
     }
 
     fn put(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send {
-        shardkv::Clerk::put(self, key, value)
+        calls::put(self, key, value)
     }
 
     fn append(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send {
-        shardkv::Clerk::append(self, key, value)
+        calls::append(self, key, value)
+    }
+}
+
+/// Calls the solution's methods where the traits above are not in scope. Inside their `impl`, the
+/// call of a missing method would find the trait's own, and the compiler would report a cycle.
+mod calls {
+    use shardkv::Clerk;
+
+    use super::{End, MakeEnd, Place, Raft, ShardKvServer};
+
+    pub(super) fn start(place: Place) -> ShardKvServer {
+        ShardKvServer::start(place)
+    }
+
+    pub(super) fn raft(server: &ShardKvServer) -> &Raft {
+        ShardKvServer::raft(server)
+    }
+
+    pub(super) fn services(server: &ShardKvServer) -> labrpc::Server {
+        ShardKvServer::services(server)
+    }
+
+    pub(super) fn kill(server: &ShardKvServer) {
+        ShardKvServer::kill(server);
+    }
+
+    pub(super) fn new_clerk(controller: &[End], make_end: MakeEnd) -> Clerk {
+        Clerk::new(controller, make_end)
+    }
+
+    pub(super) fn get(clerk: &mut Clerk, key: &str) -> impl Future<Output = String> + Send {
+        Clerk::get(clerk, key)
+    }
+
+    pub(super) fn put(
+        clerk: &mut Clerk,
+        key: &str,
+        value: &str,
+    ) -> impl Future<Output = ()> + Send {
+        Clerk::put(clerk, key, value)
+    }
+
+    pub(super) fn append(
+        clerk: &mut Clerk,
+        key: &str,
+        value: &str,
+    ) -> impl Future<Output = ()> + Send {
+        Clerk::append(clerk, key, value)
     }
 }
 
