@@ -9,16 +9,18 @@
 use std::{
     collections::VecDeque,
     ops::RangeInclusive,
+    panic::Location,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
 use tokio::sync::Notify;
 
-use self::order::DeliveryOrder;
+use self::{order::DeliveryOrder, readers::Readers};
 use crate::{Index, Term};
 
 mod order;
+mod readers;
 
 /// A message from Raft to its service. The two variants replace the two "valid" flags of the
 /// course's `ApplyMsg`.
@@ -43,6 +45,7 @@ pub enum ApplyMsg {
 }
 
 /// Creates an apply channel of capacity 0.
+#[track_caller]
 pub fn apply_channel() -> (ApplySender, ApplyReceiver) {
     ApplySender::buffered_channel(0)
 }
@@ -55,7 +58,7 @@ pub struct ApplySender {
 }
 
 /// The service's side of the apply channel. Each message goes to only one of its clones.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct ApplyReceiver {
     shared: Arc<SharedChannel>,
 }
@@ -65,20 +68,21 @@ pub struct ApplyReceiver {
 pub struct Closed;
 
 /// The part of an apply channel that its senders and its receivers share.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct SharedChannel {
     state: Mutex<ChannelState>,
     arrived: Notify,
     taken: Notify,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct ChannelState {
     /// The messages that no receiver has taken yet. The first `capacity` of them are in the buffer,
     /// and count as delivered.
     queue: VecDeque<QueuedMessage>,
     capacity: usize,
     senders: usize,
+    readers: Readers,
     closed: bool,
     /// The first batch from which closing the channel discarded a message.
     first_discarded_batch: Option<u64>,
@@ -101,6 +105,15 @@ impl ChannelState {
     fn first_waiting_batch(&self) -> Option<u64> {
         self.queue.get(self.capacity).map(|queued| queued.batch)
     }
+
+    /// Tells the tests if the open channel holds a message that nobody can receive.
+    fn report_unread_message(&mut self) {
+        if let Some(queued) = self.queue.front().filter(|_| !self.closed) {
+            let (ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. }) =
+                queued.message;
+            self.readers.report_if_gone(index);
+        }
+    }
 }
 
 impl SharedChannel {
@@ -121,6 +134,7 @@ impl SharedChannel {
         let batch = state.turns;
         let queued = |(message, term)| QueuedMessage { batch, message, term };
         state.queue.extend(messages.into_iter().map(queued));
+        state.report_unread_message();
         drop(state);
         self.arrived.notify_waiters();
         Ok(batch)
@@ -158,9 +172,11 @@ impl SharedChannel {
         }
     }
 
-    /// Removes the oldest message, and wakes the senders if that completes a batch.
-    fn take(&self) -> Option<QueuedMessage> {
+    /// Removes the oldest message, and wakes the senders if that completes a batch. `caller` is the
+    /// service's call that asks for it.
+    fn take(&self, caller: &'static Location<'static>) -> Option<QueuedMessage> {
         let mut state = self.lock();
+        state.readers.last_use = caller;
         let waiting = state.first_waiting_batch();
         let queued = state.queue.pop_front()?;
         let expected = state.order.record(&queued.message);
@@ -179,9 +195,20 @@ impl SharedChannel {
 impl ApplySender {
     /// Creates an apply channel like Go's `make(chan ApplyMsg, capacity)`. For its senders, a message
     /// counts as taken as soon as it is in the buffer.
+    #[track_caller]
     pub fn buffered_channel(capacity: usize) -> (ApplySender, ApplyReceiver) {
-        let state = Mutex::new(ChannelState { capacity, senders: 1, ..ChannelState::default() });
-        let shared = Arc::new(SharedChannel { state, ..SharedChannel::default() });
+        let state = Mutex::new(ChannelState {
+            queue: VecDeque::new(),
+            capacity,
+            senders: 1,
+            readers: Readers::new(),
+            closed: false,
+            first_discarded_batch: None,
+            turns: 0,
+            order: DeliveryOrder::default(),
+        });
+        let shared =
+            Arc::new(SharedChannel { state, arrived: Notify::new(), taken: Notify::new() });
         (ApplySender { shared: shared.clone() }, ApplyReceiver { shared })
     }
 
@@ -322,7 +349,32 @@ impl Drop for ApplySender {
     }
 }
 
+impl Clone for ApplyReceiver {
+    fn clone(&self) -> Self {
+        self.shared.lock().readers.count += 1;
+        ApplyReceiver { shared: self.shared.clone() }
+    }
+}
+
+impl Drop for ApplyReceiver {
+    fn drop(&mut self) {
+        let mut state = self.shared.lock();
+        state.readers.count -= 1;
+        state.report_unread_message();
+    }
+}
+
 impl ApplyReceiver {
+    /// Lets the tests learn that a message waits in a channel that has no receiver any more.
+    /// `create` returns the observer of each new channel of this process, and replaces earlier
+    /// ones. An observer must not use its channel.
+    #[doc(hidden)]
+    pub fn observe_unread_channels(
+        create: impl Fn() -> Option<readers::Observer> + Send + 'static,
+    ) {
+        readers::set_observer_factory(Box::new(create));
+    }
+
     /// Lets the tests learn of every command that is taken out of order from any channel of this
     /// process. `observer` gets the expected index and the actual one, and replaces earlier ones.
     #[doc(hidden)]
@@ -346,8 +398,10 @@ impl ApplyReceiver {
     ///
     /// # Cancel safety
     /// If the future is dropped, no message has been taken.
-    pub async fn recv(&self) -> Option<ApplyMsg> {
-        self.recv_with_term().await.map(|(message, _)| message)
+    #[track_caller]
+    pub fn recv(&self) -> impl Future<Output = Option<ApplyMsg>> + Send {
+        let next = self.recv_with_term();
+        async { next.await.map(|(message, _)| message) }
     }
 
     /// Like [`recv`](Self::recv), and also returns the term of the message's log entry if Raft has
@@ -355,13 +409,18 @@ impl ApplyReceiver {
     ///
     /// # Cancel safety
     /// If the future is dropped, no message has been taken.
-    pub async fn recv_with_term(&self) -> Option<(ApplyMsg, Option<Term>)> {
-        loop {
-            if let Some(QueuedMessage { message, term, .. }) = self.shared.take() {
-                return Some((message, term));
-            }
-            if !self.ready().await {
-                return None;
+    #[track_caller]
+    pub fn recv_with_term(&self) -> impl Future<Output = Option<(ApplyMsg, Option<Term>)>> + Send {
+        // An `async fn` cannot know its caller.
+        let caller = Location::caller();
+        async move {
+            loop {
+                if let Some(QueuedMessage { message, term, .. }) = self.shared.take(caller) {
+                    return Some((message, term));
+                }
+                if !self.ready().await {
+                    return None;
+                }
             }
         }
     }
@@ -385,7 +444,8 @@ impl ApplyReceiver {
 
     /// Takes the next message if one is still offered. Together with [`ApplyReceiver::ready`], this
     /// lets a service take a message while it holds its own lock.
+    #[track_caller]
     pub fn try_take(&self) -> Option<ApplyMsg> {
-        self.shared.take().map(|queued| queued.message)
+        self.shared.take(Location::caller()).map(|queued| queued.message)
     }
 }

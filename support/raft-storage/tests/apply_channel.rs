@@ -4,12 +4,14 @@
 use std::{
     future::Future,
     pin::{Pin, pin},
+    sync::mpsc,
     task::{Context, Poll, Waker},
+    thread,
     time::Duration,
 };
 
 use bytes::Bytes;
-use raft_storage::apply::{ApplyMsg, ApplySender, Closed, apply_channel};
+use raft_storage::apply::{ApplyMsg, ApplyReceiver, ApplySender, Closed, apply_channel};
 
 fn command(index: u64) -> ApplyMsg {
     ApplyMsg::Command { index, command: Bytes::from(index.to_string()) }
@@ -385,4 +387,35 @@ fn the_receiver_gets_the_term_if_the_sender_gives_it() {
     for (index, term) in [(1, Some(7)), (2, Some(8)), (3, None)] {
         assert_eq!(output_if_ready(receiver.recv_with_term()), Some(Some((command(index), term))));
     }
+}
+
+/// Other tests of this process create channels too, so only this thread's are observed.
+#[test]
+fn a_message_is_reported_once_if_no_receiver_is_left_and_its_send_still_waits() {
+    let (thread, (reporter, reports)) = (thread::current().id(), mpsc::channel());
+    ApplyReceiver::observe_unread_channels(move || {
+        let reporter = (thread::current().id() == thread).then(|| reporter.clone())?;
+        Some(Box::new(move |index, last_use| reporter.send((index, last_use.line())).unwrap()))
+    });
+
+    let ((sender, receiver), created_at) = (apply_channel(), line!());
+    drop(receiver);
+    assert_eq!(output_if_ready(sender.send(command(1))), None);
+    assert_eq!(output_if_ready(sender.send(command(2))), None);
+    assert_eq!(Vec::from_iter(reports.try_iter()), [(1, created_at)]);
+
+    let (sender, receiver) = apply_channel();
+    sender.offer([command(1), command(2)]).unwrap();
+    let clone = receiver.clone();
+    drop(receiver);
+    let (_, read_at) = (output_if_ready(clone.recv()), line!());
+    assert_eq!(reports.try_recv().ok(), None);
+    drop(clone);
+    assert_eq!(reports.try_recv(), Ok((2, read_at)));
+
+    let (sender, receiver) = ApplySender::buffered_channel(1);
+    sender.offer([command(1)]).unwrap();
+    sender.close();
+    drop(receiver);
+    assert_eq!(reports.try_recv().ok(), None);
 }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fmt};
 
 use protocol::Symptom;
-use trace::{Trace, format_micros_as_seconds, gid_of, invariants::suspect};
+use trace::{EventKind, Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 
 use crate::{
     HistorySubject, Line, Moment, TracedFailure,
@@ -31,6 +31,9 @@ pub struct Diagnosis {
     pub blocked: Vec<String>,
     /// The key whose history shows the failure in more detail.
     pub subject: Option<HistorySubject>,
+    /// If nobody reads a server's apply channel, the file and the line that have last read it, or
+    /// else have created it.
+    pub last_use_of_channel: Option<(String, u32)>,
 }
 
 impl fmt::Display for Diagnosis {
@@ -53,6 +56,17 @@ impl Diagnosis {
         self.cause_id.is_none_or(|id| id == causes::result_not_delivered("").id)
     }
 
+    /// Returns whether a task of Raft that is never woken could explain the failure.
+    pub fn may_be_due_to_raft(&self) -> bool {
+        let open = [
+            causes::result_not_delivered(""),
+            causes::committed_call_retried(0),
+            causes::service_blocked(""),
+            causes::leader_refuses_requests("", ""),
+        ];
+        self.cause_id.is_none_or(|id| open.iter().any(|cause| cause.id == id))
+    }
+
     pub(super) fn new(summary: String, findings: Findings, cause: Option<Cause>) -> Self {
         let Findings { mut lines, blocked } = findings;
         lines.sort_by_key(|line| (line.event, line.micros));
@@ -64,7 +78,16 @@ impl Diagnosis {
             lines.drain(1..=lines.len() - EVIDENCE_LINES_MAX);
         }
         let (cause_id, cause) = cause.map(|cause| (cause.id, cause.text)).unzip();
-        Diagnosis { summary, evidence: lines, cause, cause_id, blocked, subject: None }
+        let (subject, last_use_of_channel) = (None, None);
+        Diagnosis {
+            summary,
+            evidence: lines,
+            cause,
+            cause_id,
+            blocked,
+            subject,
+            last_use_of_channel,
+        }
     }
 
     /// Sets the subject of the diagnosis to the call's key, if the call has a key.
@@ -103,6 +126,7 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
         }
         _ => evidence.diagnose_last_reads(symptom),
     }?;
+    let diagnosis = evidence.blame_unread_channel(&diagnosis).unwrap_or(diagnosis);
     // A warning about Raft explains the failure better, so no cause is named after one.
     Some(if is_after_warning {
         Diagnosis { cause: None, cause_id: None, ..diagnosis }
@@ -112,6 +136,30 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
 }
 
 impl Evidence<'_> {
+    /// Returns a more precise diagnosis if a call waits for a server whose apply channel nobody
+    /// reads. Such a server can never answer, whatever else its messages show.
+    fn blame_unread_channel(&self, diagnosis: &Diagnosis) -> Option<Diagnosis> {
+        let (server, at, index, last_use) = diagnosis.blocked.iter().find_map(|server| {
+            let start = self.last_crash_event(server).map_or(0, |(at, _)| at.event);
+            (start..self.end.event).find_map(|at| {
+                let event = &self.trace.events[at];
+                let EventKind::IsUnread { index, file, line } = event.kind() else { return None };
+                let last_use = (file.to_owned(), u32::try_from(line).ok()?);
+                (event.server() == server).then(|| (server_name(server), at, index, last_use))
+            })
+        })?;
+        let mut findings =
+            Findings { lines: diagnosis.evidence.clone(), blocked: diagnosis.blocked.clone() };
+        let text = format!("Raft on {server} offers entry {index}, but no receiver is left");
+        findings.add_line(self.moment_of_event(at), text);
+        let cause = causes::apply_channel_not_read(server);
+        Some(Diagnosis {
+            subject: diagnosis.subject.clone(),
+            last_use_of_channel: Some(last_use),
+            ..Diagnosis::new(diagnosis.summary.clone(), findings, Some(cause))
+        })
+    }
+
     /// Diagnoses the read that is not linearizable, or else one that returned as the test failed.
     fn diagnose_last_reads(&self, symptom: Symptom) -> Option<Diagnosis> {
         let misfit = suspect::find_non_linearizable_answer(self.trace).map(|found| found.event);

@@ -80,6 +80,10 @@ events! {
         Applies { from: u64, to: u64 } = "commands", label: "applies {to}" => if covers_several_entries, label: "applies {from}–{to}";
         /// A server delivers the leader's snapshot to its service.
         AppliesSnapshot { index: u64 } = "snapshot", label: "takes over snapshot {index}";
+        /// Entry `index` waits in an apply channel whose receivers have all been dropped. `file`
+        /// and `line` are where the service has last used the channel.
+        IsUnread { index: u64, file: &'a str, line: u64 } = "unread",
+            line: "nobody is left to receive entry {index}", label: "nobody receives {index}";
         /// A server's `status()` shows that its service has received everything up to `index`.
         HasApplied { index: u64 } = "applied", line: "applied up to {index}", label: "applies {index}";
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-families![retrying_clerks, outdated_clerks, stuck_handlers, slow_puts];
+families![retrying_clerks, outdated_clerks, stuck_handlers, unread_channels, slow_puts];
 
 /// Returns a run in which a Get has been waiting for long, and then makes each attempt four times.
 fn retrying(
@@ -83,6 +83,26 @@ fn stuck_handlers() -> Runs {
         ),
         // The server is still cut off.
         (NO_CAUSE, deposed().fail(Symptom::Waiting)),
+    ]
+}
+
+/// The entry of the call on server 0 is committed in the first two runs.
+fn unread_channels() -> Runs {
+    let run = |unread: &str, is_committed| {
+        let mut run = lab_3_run();
+        run.begin_call("Append", "second").send_current_request("0");
+        let command = run.current_entry_bytes();
+        run.send_entry("0", &command, is_committed).add_event(json!({
+            "topic": "APPLY", "event": "unread", "server": unread, "index": 2,
+            "file": "kvraft/src/lib.rs", "line": 7,
+        }));
+        run.wait().fail(Symptom::Waiting)
+    };
+    vec![
+        ("apply_channel_not_read", run("0", true)),
+        // The call does not wait for this server.
+        ("result_not_delivered", run("1", true)),
+        (NO_CAUSE, run("1", false)),
     ]
 }
 
