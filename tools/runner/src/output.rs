@@ -5,7 +5,7 @@ use std::{
     io::{self, Write as _},
 };
 
-pub use xtask::text::wrap;
+pub use xtask::text::{TERMINAL_COLUMNS, wrap};
 
 use crate::{
     exit::{BROKEN_PIPE, HARNESS_FAULT},

@@ -5,10 +5,17 @@
 
 use std::env;
 
-use protocol::RunRecord;
+use protocol::{RunRecord, course::Lab};
 use regex_lite::{Captures, Regex};
 use serde_json::Value;
 use xtask::copy::{REAL_FOLDERS_VARIABLE, parse_real_folders};
+
+/// Returns whether `file`, a path that has been corrected, is a source of this lab's solution.
+pub fn is_source_of(lab: &Lab, file: &str) -> bool {
+    let mut folder = format!("{}/src/", lab.solution_folder);
+    correct_printed_paths(&mut folder);
+    file.starts_with(&folder)
+}
 
 /// Corrects the paths in all texts of a record.
 pub(crate) fn with_real_paths(record: RunRecord) -> RunRecord {
@@ -22,7 +29,7 @@ pub(crate) fn with_real_paths(record: RunRecord) -> RunRecord {
 }
 
 /// Corrects the paths in what a run has printed, such as panics and the output of `dbg!`.
-pub(crate) fn correct_printed_paths(text: &mut String) {
+pub fn correct_printed_paths(text: &mut String) {
     if let Ok(folders) = env::var(REAL_FOLDERS_VARIABLE) {
         replace_folders_in_text(text, &folders);
     }

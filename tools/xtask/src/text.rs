@@ -1,5 +1,8 @@
 //! Lays out text for a terminal.
 
+/// The width of the smallest terminal for which output is laid out.
+pub const TERMINAL_COLUMNS: usize = 80;
+
 /// Wraps a paragraph into lines of at most `width` characters, unless one word is longer. The first
 /// line begins with `first_prefix`, and the others with `prefix`.
 pub fn wrap(paragraph: &str, first_prefix: &str, prefix: &str, width: usize) -> String {

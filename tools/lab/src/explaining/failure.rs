@@ -14,7 +14,7 @@ use runner::{
         fail_line, failure_heading, failure_kind_name, format_failure_message,
         format_failure_report, is_handout_todo_panic, kind_line, step_line,
     },
-    output::{indented, wrap},
+    output::{TERMINAL_COLUMNS, indented, wrap},
     replace::check_may_overwrite,
     words::repetition_label,
 };
@@ -23,7 +23,7 @@ use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
 use crate::{
     explaining::{
         last_events,
-        screen::{Explanation, Part},
+        screen::{Explanation, Part, rows_left, rows_of},
         task_lines,
     },
     running::{
@@ -33,17 +33,13 @@ use crate::{
     },
 };
 
-/// The maximum number of lines in the report of a failure.
-const REPORT_LINES_MAX: usize = 20;
-/// The number of lines with the totals, which follow the last report of a command.
-const TOTALS_LINE_COUNT: usize = 2;
 /// The number of lines that a failure message may have on the screen.
 const MESSAGE_LINES_MAX: usize = 7;
 /// The maximum number of characters in one line of a failure message. It is high because one line
 /// may hold a whole explanation.
 const MESSAGE_LINE_CHARS_MAX: usize = 600;
-/// The column at which sentences are wrapped.
-const WRAP_COLUMN: usize = 116;
+/// The maximum number of characters in a test's step, and in the short form of a message.
+const BRIEF_LINE_CHARS_MAX: usize = 232;
 /// How many characters of two long values are shown before and after their first difference.
 const CHARS_AROUND_DIFFERENCE: (usize, usize) = (30, 50);
 
@@ -155,7 +151,7 @@ impl Report {
         let diagnosed =
             add_diagnosis(&mut explanation, diagnosis.as_ref(), cause.filter(|_| !is_guess));
         let timeline = trace.as_ref().filter(|trace| trace.has_processes());
-        let last_events = timeline.map(last_events::end_of_timeline);
+        let last_events = timeline.map(last_events::end_of_timeline_for_screen);
         explanation.add(Part::LastEvents, last_events.as_deref().unwrap_or_default());
         let symptom = trace.as_ref().and_then(TracedFailure::find).map(|found| found.symptom);
         let needs_others = !has_cause && task_lines::may_come_from_waiting(failure, symptom);
@@ -184,8 +180,9 @@ impl Report {
         Report {
             explanation,
             timeline_command: timeline_command(job, outcome).filter(|_| last_events.is_some()),
-            undiagnosed_trace: trace
-                .filter(|_| diagnosis.is_none() && cause.is_none() && last_events.is_none()),
+            undiagnosed_trace: trace.filter(|_| {
+                cause.is_none() && last_events.is_none() && failure.kind != FailureKind::Panic
+            }),
             next: commands.first().map(|(_, line)| format!("    next: {line}\n")),
             is_worth_shrinking: needs_shrinking
                 && outcome.record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX,
@@ -195,30 +192,39 @@ impl Report {
 
     /// Returns the whole report for the terminal, beginning with [`Report::heading`].
     pub(crate) fn screen(&self) -> String {
-        let next = self.next.as_deref().unwrap_or_default();
-        let ending = self.file_line() + &self.trace_lines + &self.replay + next;
-        let room =
-            REPORT_LINES_MAX.saturating_sub(self.heading.lines().count() + ending.lines().count());
-        format!("{}{}{ending}", self.heading, self.explanation(room))
+        self.heading.clone() + &self.screen_without_heading("")
     }
 
-    /// Returns the report that ends a command with several tests. It repeats none of the course's
-    /// lines, because scripts count those. `faults` is the result of a brief shrink.
-    pub(crate) fn last_screen(mut self, title: &str, faults: &str) -> String {
+    /// Returns the rest of that report, so short that it stays visible if `following` is printed
+    /// after it.
+    pub(crate) fn screen_without_heading(&self, following: &str) -> String {
+        let next = self.next.as_deref().unwrap_or_default();
+        let ending = self.file_line() + &self.trace_lines + &self.replay + next;
+        self.explanation(rows_left(&[&self.heading, &ending, following])) + &ending
+    }
+
+    /// Returns the report that ends a command with several tests, before its `totals`. It repeats
+    /// none of the course's lines, because scripts count those. `faults` is the result of a brief
+    /// shrink.
+    pub(crate) fn last_screen(mut self, title: &str, faults: &str, totals: &str) -> String {
         self.explanation.lines_mut(Part::Message).retain(|line| !is_lab_1_verdict_line(line));
         let command = self.next.as_ref().filter(|_| self.needs_next).unwrap_or(&self.replay);
         let timeline = self.timeline_command.iter().map(|line| format!("    timeline: {line}\n"));
         let ending =
             indented(faults, 4) + &self.file_line() + &timeline.collect::<String>() + command;
-        let used = title.lines().count() + ending.lines().count() + TOTALS_LINE_COUNT;
-        format!("{title}{}{ending}", self.explanation.fit(REPORT_LINES_MAX.saturating_sub(used)))
+        format!("{title}{}{ending}", self.explanation.fit(rows_left(&[title, &ending, totals])))
     }
 
-    /// Returns at most `room` lines with the message, the evidence and the cause.
+    /// Adds a heading and the last lines that the run has printed, if `prints` is not empty.
+    pub(crate) fn add_prints(&mut self, prints: &str) {
+        self.explanation.add(Part::Prints, prints);
+    }
+
+    /// Returns the message, the evidence and the cause, as far as they fit into `room` rows.
     pub(crate) fn explanation(&self, room: usize) -> String {
         let mut text = self.explanation.fit(room);
         if let Some(trace) = &self.undiagnosed_trace {
-            text += &last_events::screen_events(trace, room - text.lines().count());
+            text += &last_events::screen_events(trace, room.saturating_sub(rows_of(&text)));
         }
         text
     }
@@ -238,7 +244,7 @@ pub(crate) fn heading_and_short_message(job: &Job, outcome: &JobOutcome) -> (Str
     let whole = format_failure_message(&short);
     let mut lines = whole.lines();
     let first = lines.next().filter(|_| failure.kind != FailureKind::Apply);
-    let first = first.map(|line| truncate_with_ellipsis(line, 2 * WRAP_COLUMN));
+    let first = first.map(|line| truncate_with_ellipsis(line, BRIEF_LINE_CHARS_MAX));
     let of_script = lines.filter(|line| line.trim_start().starts_with("--- ")).map(str::to_owned);
     let message = first.into_iter().chain(of_script).map(|line| line + "\n").collect();
     (failure_heading(job.case.name, &short), message)
@@ -256,7 +262,7 @@ fn explain_failure(
     let lines =
         lines.filter(|line| !(has_cause && line.starts_with(Failure::POSSIBLE_CAUSE_PREFIX)));
     let message = shortened_message(&lines.collect::<Vec<_>>().join("\n"));
-    let step = truncate_with_ellipsis(&failure.step, 2 * WRAP_COLUMN);
+    let step = truncate_with_ellipsis(&failure.step, BRIEF_LINE_CHARS_MAX);
     let short = Failure { message, step, ..failure.clone() };
     let mut explanation = Explanation::default();
     explanation.add(Part::Message, &format_failure_message(&short));
@@ -269,6 +275,7 @@ fn explain_failure(
     let tasks = record.tasks.iter().map(|tasks| &tasks.sentence);
     let elsewhere: Vec<&String> = tasks.chain(&record.unchecked).collect();
     let has_stack = failure.kind == FailureKind::Panic || replay::is_cut_short(failure);
+    explanation.add(Part::Stack, &task_lines::quote_panicking_line(record, failure));
     let part = if has_stack { Part::Stack } else { Part::Places };
     for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
         explanation.add(part, &indented(place, 4));
@@ -278,9 +285,25 @@ fn explain_failure(
     if diagnosis.is_none() && (failure.stated_cause().is_none() || record.clock == Clock::Real) {
         let mut servers = failure.servers.clone();
         servers.retain(|line| Some(line.as_str()) != failure.stated_cause());
+        shorten_repeated_panics(&mut servers, failure);
         explanation.add(Part::Servers, &indented(&servers.join("\n"), 4));
     }
     explanation
+}
+
+/// Removes the message of a process's panic from its line, if the failure's message or an earlier
+/// line shows a panic at the same place.
+fn shorten_repeated_panics(lines: &mut [String], failure: &Failure) {
+    let mut shown = format_failure_message(failure);
+    for line in lines {
+        let Some((process, panic)) = line.split_once(": panicked at ") else { continue };
+        let place = panic.split_inclusive(": ").next().unwrap_or_default();
+        if shown.contains(place) {
+            *line = format!("{process}: panicked at {}", place.trim_end_matches(": "));
+        } else {
+            shown += place;
+        }
+    }
 }
 
 /// Adds the diagnosis and the cause to the explanation, and returns their whole text.
@@ -299,7 +322,7 @@ fn add_diagnosis(
             facts += &line;
         }
     }
-    let cause = cause.map(|cause| wrap(cause, "    cause: ", &" ".repeat(11), WRAP_COLUMN));
+    let cause = cause.map(|cause| wrap(cause, "    cause: ", &" ".repeat(8), TERMINAL_COLUMNS));
     let cause = cause.unwrap_or_default();
     explanation.add(Part::Cause, &cause);
     facts + &cause
@@ -479,6 +502,16 @@ mod tests {
         let short = shortened_message(&("Ä step. ".repeat(200) + "Get(2) returned 1."));
         assert!(short.starts_with("Ä step.") && short.ends_with("Get(2) returned 1."), "{short}");
         assert_eq!(short.chars().count(), MESSAGE_LINE_CHARS_MAX);
+    }
+
+    #[test]
+    fn the_message_of_each_panic_is_shown_once() {
+        let failure = Failure::new(FailureKind::Panic, "no task".to_owned(), 1.0);
+        let mut lines = ["a.rs:7: no task", "a.rs:71: poisoned", "a.rs:71: poisoned"]
+            .map(|panic| format!("worker: panicked at {panic}"));
+        shorten_repeated_panics(&mut lines, &Failure { file: "a.rs".into(), line: 7, ..failure });
+        let expected = ["a.rs:7", "a.rs:71: poisoned", "a.rs:71"];
+        assert_eq!(lines, expected.map(|panic| format!("worker: panicked at {panic}")));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! What a trace adds to a failure report: the first bad event, and the last events of every server.
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use diagnosis::Line;
 use protocol::shell;
@@ -9,6 +9,8 @@ use trace::{
     fold::{Row, fold_events},
     invariants::suspect,
 };
+
+use crate::explaining::screen::rows_of;
 
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER_MESSAGE: &str = "expected one leader, got none";
@@ -30,18 +32,34 @@ const LINE_CHARS_MAX: usize = 120;
 /// shards, the history of the key that the failure is about.
 pub(crate) fn full_report_details(trace: &Trace) -> String {
     if trace.has_processes() {
-        return end_of_timeline(trace);
+        return end_of_timeline(&trace.events.iter().collect::<Vec<_>>());
     }
     let events =
         |server: &String| format_last_events(trace, server, EVENTS_PER_SERVER_MAX, |_| true);
     key_history(trace).unwrap_or_default() + &trace.servers().iter().map(events).collect::<String>()
 }
 
+/// Like [`end_of_timeline`], but without what a process prints from its panic on, because the
+/// screen shows that panic already.
+pub(crate) fn end_of_timeline_for_screen(trace: &Trace) -> String {
+    let mut panicked = BTreeSet::new();
+    let events = trace.events.iter().filter(|event| {
+        if event.kind() != EventKind::Prints {
+            return true;
+        }
+        let text = event.text("text").unwrap_or_default();
+        if text.starts_with("thread '") && text.contains(" panicked at ") {
+            panicked.insert(event.server());
+        }
+        !panicked.contains(event.server())
+    });
+    end_of_timeline(&events.collect::<Vec<_>>())
+}
+
 /// Returns the last events of all processes together under a heading, with polling folded.
-pub(crate) fn end_of_timeline(trace: &Trace) -> String {
+fn end_of_timeline(events: &[&Event]) -> String {
     const ROWS_MAX: usize = 60;
-    let events: Vec<&Event> = trace.events.iter().collect();
-    let rows = fold_events(&events, &[], |event| !event.server().is_empty());
+    let rows = fold_events(events, &[], |event| !event.server().is_empty());
     let format_row = |row: &Row| {
         let event = events[row.first_event_index()];
         let what = match row {
@@ -55,13 +73,16 @@ pub(crate) fn end_of_timeline(trace: &Trace) -> String {
     format!("    last events:\n{}", last.collect::<String>())
 }
 
-/// Returns the last events of every server, in at most `room` lines. It leaves out connections and
+/// Returns the last events of every server, in at most `room` rows. It leaves out connections and
 /// disconnections, because the screen already says which servers are disconnected.
 pub(crate) fn screen_events(trace: &Trace, room: usize) -> String {
     let servers = trace.servers();
-    let each = (room / servers.len().max(1)).saturating_sub(1).min(EVENTS_PER_SERVER_MAX);
+    let most = (room / servers.len().max(1)).saturating_sub(1).min(EVENTS_PER_SERVER_MAX);
     let is_shown = |event: &Event| event.topic() != "NET";
-    servers.iter().map(|server| format_last_events(trace, server, each, is_shown)).collect()
+    let last = |count| -> String {
+        servers.iter().map(|server| format_last_events(trace, server, count, is_shown)).collect()
+    };
+    (1..=most).rev().map(last).find(|text| rows_of(text) <= room).unwrap_or_default()
 }
 
 /// If `report` states that there is no leader, returns a `make why` command that explains why one

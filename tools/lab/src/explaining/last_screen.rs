@@ -99,9 +99,10 @@ impl FailedRuns {
             .any(|(job, run)| plan.is_requested(job) && Promise::of(run) <= Promise::Evident)
     }
 
-    /// Explains the most useful failure, if there is one.
+    /// Explains the most useful failure, if there is one. The lines in `totals` will follow.
     pub(crate) async fn into_last_screen(
         mut self,
+        totals: &str,
         session: &JobContext,
         signals: &mut TerminationSignals,
     ) -> io::Result<LastScreen> {
@@ -128,7 +129,7 @@ impl FailedRuns {
         let rule = next::describe_broken_rule(&job.case, &outcome);
         let title = format!("look at this failure first: {test}{}\n{rule}", job.case.name);
         Ok(LastScreen {
-            text: other.unwrap_or_default() + &report.last_screen(&title, &faults),
+            text: other.unwrap_or_default() + &report.last_screen(&title, &faults, totals),
             has_found_fault: outcome.fault && is_requested,
         })
     }

@@ -1,5 +1,5 @@
 //! Explains a failed run. `last_screen` chooses the one failure that a command with several tests
-//! explains, `failure` formats it, and `screen` fits it into 20 lines.
+//! explains, `failure` formats it, and `screen` fits it into a small terminal.
 
 pub(crate) mod failure;
 pub(crate) mod last_events;

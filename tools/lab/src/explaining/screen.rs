@@ -1,4 +1,20 @@
-//! Fits the explanation of a failure into a given number of lines.
+//! Fits the explanation of a failure into the rows that are left of a terminal of 80 × 24.
+
+use runner::output::TERMINAL_COLUMNS;
+
+/// The rows that are visible above the shell's prompt, without the row in which `make` reports the
+/// exit status.
+const SCREEN_ROWS: usize = 22;
+
+/// Returns how many rows of the terminal `text` takes. A long line takes several.
+pub(crate) fn rows_of(text: &str) -> usize {
+    text.lines().map(|line| line.chars().count().div_ceil(TERMINAL_COLUMNS).max(1)).sum()
+}
+
+/// Returns how many rows are left for an explanation if these texts must be visible with it.
+pub(crate) fn rows_left(texts: &[&str]) -> usize {
+    SCREEN_ROWS.saturating_sub(texts.iter().map(|text| rows_of(text)).sum())
+}
 
 /// A part of an explanation. The parts are printed in this order.
 #[derive(Clone, Copy)]
@@ -30,6 +46,8 @@ pub(crate) enum Part {
     InvolvedTasks,
     /// The lines of other tasks.
     OtherTasks,
+    /// A heading, and the last lines that the run has printed.
+    Prints,
     /// A heading, and the last events of a timeline of processes.
     LastEvents,
 }
@@ -37,21 +55,29 @@ pub(crate) enum Part {
 const ALL: usize = usize::MAX;
 
 /// The order in which the parts get room. Each step lets a part grow to this many lines.
-const PRIORITIES: [(Part, usize); 24] = [
+const PRIORITIES: [(Part, usize); 32] = [
+    (Part::Stack, 1),
+    (Part::LockedTasks, 1),
     (Part::Message, 2),
     (Part::Stack, 3),
-    (Part::LockedTasks, 4),
+    (Part::LockedTasks, 2),
     (Part::Cause, ALL),
+    (Part::InvolvedTasks, 1),
+    (Part::LockedTasks, 4),
+    (Part::Notes, 1),
+    (Part::Message, 4),
     (Part::Notes, ALL),
     (Part::Summary, 1),
     (Part::Kind, 1),
-    (Part::Message, 4),
+    (Part::Prints, 3),
     (Part::InvolvedTasks, 2),
     (Part::Evidence, 5),
     (Part::Places, 3),
+    (Part::OtherTasks, 1),
     (Part::InvolvedTasks, 4),
     (Part::Evidence, ALL),
     (Part::Servers, 5),
+    (Part::Prints, ALL),
     (Part::OtherTasks, 4),
     (Part::Message, ALL),
     (Part::Step, 1),
@@ -81,26 +107,38 @@ impl Explanation {
         &mut self.0[part as usize]
     }
 
-    /// Returns the most important lines, but at most `room` of them.
-    pub(crate) fn fit(&self, mut room: usize) -> String {
+    /// Returns the most important lines that fit into `room` rows. The first line of the message is
+    /// returned even if it does not fit.
+    pub(crate) fn fit(&self, room: usize) -> String {
         let mut counts = [0; PART_COUNT];
+        counts[Part::Message as usize] = self.0[Part::Message as usize].len().min(1);
         for (part, most) in PRIORITIES {
-            let count = &mut counts[part as usize];
-            let added = (most.min(self.0[part as usize].len()) - *count).min(room);
-            *count += added;
-            room -= added;
+            let index = part as usize;
+            while counts[index] < most.min(self.0[index].len()) {
+                let mut more = counts;
+                more[index] += 1;
+                if rows_of(&self.text(more)) > room {
+                    break;
+                }
+                counts = more;
+            }
         }
-        if counts[Part::LastEvents as usize] == 1 {
-            // There is room only for the heading.
-            counts[Part::LastEvents as usize] = 0;
-        }
+        self.text(counts)
+    }
+
+    /// Returns this many lines of each part.
+    fn text(&self, counts: [usize; PART_COUNT]) -> String {
         let mut text = String::new();
         for (index, (lines, count)) in self.0.iter().zip(counts).enumerate() {
+            let is = |part: Part| part as usize == index;
+            let has_heading = is(Part::Prints) || is(Part::LastEvents);
+            if has_heading && count == 1 {
+                continue;
+            }
             // The first line is the client's call or a heading, and the last ones are closest to
             // the fault.
-            let has_events =
-                [Part::Evidence, Part::LastEvents].map(|it| it as usize).contains(&index);
-            let from_end = if has_events { count.saturating_sub(1) } else { 0 };
+            let from_end =
+                if has_heading || is(Part::Evidence) { count.saturating_sub(1) } else { 0 };
             for line in lines[..count - from_end].iter().chain(&lines[lines.len() - from_end..]) {
                 text += line;
                 text.push('\n');
@@ -130,6 +168,15 @@ mod tests {
             explanation.fit(12).replace('\n', " "),
             "message1 message2 message3 message4 event1 event9 event10 event11 cause1 cause2 task1 task2 "
         );
-        assert_eq!([0, 20, 99].map(|room| explanation.fit(room).lines().count()), [0, 20, 38]);
+        assert_eq!([0, 20, 99].map(|room| explanation.fit(room).lines().count()), [1, 20, 38]);
+    }
+
+    #[test]
+    fn a_long_line_takes_several_rows() {
+        let mut explanation = Explanation::default();
+        explanation.add(Part::Message, &"ä".repeat(TERMINAL_COLUMNS + 1));
+        explanation.add(Part::Stack, &"s".repeat(TERMINAL_COLUMNS));
+        explanation.add(Part::OtherTasks, &"t".repeat(2 * TERMINAL_COLUMNS + 1));
+        assert_eq!([2, 3, 5, 6].map(|room| explanation.fit(room).lines().count()), [1, 2, 2, 3]);
     }
 }

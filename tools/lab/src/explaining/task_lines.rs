@@ -1,10 +1,18 @@
-//! Chooses the waiting and cancelled tasks that a report shows, and quotes their source lines.
+//! Chooses the waiting and cancelled tasks that a report shows, and quotes their source lines and
+//! that of a panic.
 
 use std::fs;
 
 use diagnosis::Diagnosis;
-use protocol::{Failure, FailureKind, RunRecord, Symptom, TaskLocation, TaskState};
-use runner::workspace;
+use protocol::{
+    Failure, FailureKind, RunRecord, Symptom, TaskLocation, TaskState,
+    course::{Lab, lab_of_part},
+};
+use runner::{
+    failure::is_todo_panic,
+    real_paths::{correct_printed_paths, is_source_of},
+    workspace,
+};
 
 use crate::explaining::screen::{Explanation, Part};
 
@@ -49,7 +57,11 @@ pub(crate) fn add_tasks(
 ) {
     let Some(failure) = &record.failure else { return };
     let stuck = diagnosis.map_or(&[][..], |found| &found.blocked);
-    let (involved, mut others) = partition_tasks(&record.tasks, stuck);
+    let (mut involved, mut others) = partition_tasks(&record.tasks, stuck);
+    let is_in_question = diagnosis.map_or(has_stalled(failure), Diagnosis::may_be_due_to_raft);
+    for list in [&mut involved, &mut others] {
+        thin_out_earlier_labs(list, lab_of_part(&record.part), is_in_question);
+    }
     if !needs_others {
         others.clear();
     } else if !has_stalled(failure) || diagnosis.is_some() {
@@ -59,6 +71,9 @@ pub(crate) fn add_tasks(
         others.retain(|tasks| is_stuck || tasks.state == TaskState::Idle);
         others.truncate(UNINVOLVED_LINES_MAX);
     }
+    if let Some((file, line)) = diagnosis.and_then(|found| found.last_use_of_channel.clone()) {
+        explanation.add(Part::InvolvedTasks, &describe_last_use_of_channel(file, line));
+    }
     let has_lock = is_stuck_on_lock(record, diagnosis);
     for (part, lines) in [(Part::InvolvedTasks, involved), (Part::OtherTasks, others)] {
         for tasks in lines {
@@ -66,6 +81,21 @@ pub(crate) fn add_tasks(
             let part = if is_first { Part::LockedTasks } else { part };
             explanation.add(part, &format_with_code(tasks));
         }
+    }
+}
+
+/// Removes the tasks that wait in the labs below `tested`, whose loops always wait. A lab with a
+/// blocked task keeps its tasks. If those labs are in question, their idle tasks come last instead.
+fn thin_out_earlier_labs(all: &mut Vec<&TaskLocation>, tested: &Lab, are_in_question: bool) {
+    for lab in tested.prerequisites() {
+        let is_in_lab = |tasks: &TaskLocation| {
+            tasks.solution_line.as_ref().is_some_and(|(file, _)| is_source_of(lab, file))
+        };
+        if all.iter().any(|tasks| tasks.state == TaskState::Blocked && is_in_lab(tasks)) {
+            continue;
+        }
+        all.retain(|tasks| !is_in_lab(tasks) || are_in_question && tasks.state == TaskState::Idle);
+        all.sort_by_key(|tasks| is_in_lab(tasks));
     }
 }
 
@@ -100,14 +130,36 @@ fn partition_tasks<'a>(
     (involved, others)
 }
 
+/// Returns a report's line with the code that has last used an apply channel that nobody reads.
+fn describe_last_use_of_channel(mut file: String, line: u32) -> String {
+    correct_printed_paths(&mut file);
+    let code = quote_line(&file, line).map(|code| format!(": {code}")).unwrap_or_default();
+    format!("    the service last used the channel at {file}:{line}{code}")
+}
+
 /// Returns the indented sentence about the tasks, followed by their line of the solution.
 fn format_with_code(tasks: &TaskLocation) -> String {
-    let code = tasks.solution_line.as_ref().and_then(|(file, line)| {
-        let source = fs::read_to_string(workspace::find_root()?.join(file)).ok()?;
-        let code = source.lines().nth(usize::try_from(*line).ok()?.checked_sub(1)?)?;
-        Some(format!(": `{}`", trace::truncate_with_ellipsis(code.trim(), CODE_CHARS_MAX)))
-    });
-    format!("    {}{}", tasks.sentence, code.unwrap_or_default())
+    let code = tasks.solution_line.as_ref().and_then(|(file, line)| quote_line(file, *line));
+    format!("    {}{}", tasks.sentence, code.map(|code| format!(": {code}")).unwrap_or_default())
+}
+
+/// Returns a report's line with the code of the solution that has panicked. Returns an empty string
+/// for other failures, and if the message shows the code already, as that of a `todo!` does.
+pub(crate) fn quote_panicking_line(record: &RunRecord, failure: &Failure) -> String {
+    if failure.kind != FailureKind::Panic || is_todo_panic(failure) {
+        return String::new();
+    }
+    let lab = lab_of_part(&record.part);
+    let is_own = lab.prerequisites().chain([lab]).any(|lab| is_source_of(lab, &failure.file));
+    let code = is_own.then(|| quote_line(&failure.file, failure.line)).flatten();
+    code.map(|code| format!("    line {} is {code}\n", failure.line)).unwrap_or_default()
+}
+
+/// Returns a line of a source file in backquotes, or `None` if it cannot be read.
+fn quote_line(file: &str, line: u32) -> Option<String> {
+    let source = fs::read_to_string(workspace::find_root()?.join(file)).ok()?;
+    let code = source.lines().nth(usize::try_from(line).ok()?.checked_sub(1)?)?;
+    Some(format!("`{}`", trace::truncate_with_ellipsis(code.trim(), CODE_CHARS_MAX)))
 }
 
 #[cfg(test)]
@@ -127,6 +179,30 @@ mod tests {
         assert!(may_explain(FailureKind::TimeLimit, None));
         assert!(!may_explain(FailureKind::Check, Some(Symptom::WrongResult)));
         assert!(!may_explain(FailureKind::Apply, Some(Symptom::Other)));
+    }
+
+    #[test]
+    fn an_earlier_lab_is_shown_only_if_it_is_blocked_or_in_question() {
+        let tasks = |sentence: &str, state, folder: &str| TaskLocation {
+            state,
+            owners: Vec::new(),
+            solution_line: Some((format!("{folder}/src/lib.rs"), 1)),
+            sentence: sentence.to_owned(),
+        };
+        let all = [
+            tasks("lock", TaskState::Blocked, "raft"),
+            tasks("applier", TaskState::Idle, "raft"),
+            tasks("handler", TaskState::Active, "kvraft"),
+            tasks("timer", TaskState::Active, "raft"),
+        ];
+        let shown = |all: &[TaskLocation], is_in_question| {
+            let mut list = all.iter().collect();
+            thin_out_earlier_labs(&mut list, lab_of_part("3A"), is_in_question);
+            list.iter().map(|tasks| tasks.sentence.clone()).collect::<Vec<_>>()
+        };
+        assert_eq!(shown(&all[1..], false), ["handler"]);
+        assert_eq!(shown(&all[1..], true), ["handler", "applier"]);
+        assert_eq!(shown(&all, false), ["lock", "applier", "handler", "timer"]);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use runner::{
 };
 
 use crate::{
-    explaining::failure::{build_and_save_report, heading_and_short_message},
+    explaining::failure::{Report, build_and_save_report, heading_and_short_message},
     running::{
         plan::{Job, Plan},
         report::{JobOutcome, Reporter, Totals},
@@ -40,8 +40,9 @@ pub(crate) struct GoTestReporter<W> {
     lines: usize,
     /// Whether a failure gets only its message, because one is explained after the results.
     is_brief: bool,
-    /// The failed run that has a whole report, if shrinking it may show why it fails.
-    unexplained: Option<Job>,
+    /// The failure of the plan's only run. Its report is written last, when it is known how much
+    /// room the closing lines leave.
+    only_failure: Option<(Job, Report, RunResult)>,
 }
 
 /// A run and its buffered output.
@@ -99,7 +100,7 @@ impl<W: Write> GoTestReporter<W> {
             whole,
             lines: 0,
             is_brief: plan.explains_one_failure,
-            unexplained: None,
+            only_failure: None,
         }
     }
 
@@ -199,15 +200,8 @@ impl<W: Write> Reporter for GoTestReporter<W> {
     ) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
         let skipped = outcome.skip_reason().is_some();
-        let report = (!passed).then(|| {
-            if self.is_brief {
-                return heading_and_short_message(job, &outcome);
-            }
-            let report = build_and_save_report(job, &outcome);
-            self.unexplained = report.is_worth_shrinking.then_some(*job);
-            let rest = report.screen().split_off(report.heading.len());
-            (report.heading, rest)
-        });
+        let brief = (!passed && self.is_brief).then(|| heading_and_short_message(job, &outcome));
+        let report = (!passed && !self.is_brief).then(|| build_and_save_report(job, &outcome));
         let mut text = without_duplicate_panic_messages(
             &outcome.output.text(),
             outcome.record.failure.as_ref(),
@@ -219,16 +213,27 @@ impl<W: Write> Reporter for GoTestReporter<W> {
             text += &pass_line(job.case.name, seconds);
         }
         slot.text += &text;
-        slot.report = report;
-        slot.end = Some(RunResult { passed, seconds });
+        let result = RunResult { passed, seconds };
+        match report {
+            Some(report) => self.only_failure = Some((*job, report, result)),
+            None => (slot.report, slot.end) = (brief, Some(result)),
+        }
         self.write_ready_output()
     }
 
     fn unexplained_run(&self) -> Option<Job> {
-        self.unexplained
+        let (job, report, _) = self.only_failure.as_ref()?;
+        report.is_worth_shrinking.then_some(*job)
     }
 
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {
+        if let Some((job, report, result)) = self.only_failure.take() {
+            let summary = package_summary_lines(job.case.go_package(), result.seconds, true, false);
+            let rest = report.screen_without_heading(&(summary + &totals.closing_lines()));
+            let slot = self.buffered_run(job.index);
+            (slot.report, slot.end) = (Some((report.heading, rest)), Some(result));
+            self.write_ready_output()?;
+        }
         self.write_remaining_output()?;
         if totals.interrupted.is_some() {
             self.out.write_all(totals.table.text().as_bytes())?;

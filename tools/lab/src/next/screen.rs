@@ -5,7 +5,7 @@ use progress::{Mark, Outcome, checklist, lab_heading};
 use protocol::{Clock, FailureKind, TestCase, course::Step, shell::variables_for_make_command};
 use runner::{
     failure::is_todo_panic,
-    output::{indented, wrap},
+    output::{TERMINAL_COLUMNS, indented, wrap},
     words::repetition_label,
     workspace::WorkspaceKind,
 };
@@ -16,16 +16,13 @@ use super::{
     walk::Stop,
 };
 use crate::{
-    explaining::failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
+    explaining::{
+        failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
+        screen::rows_left,
+    },
     running::{plan::runs_programs, report::JobOutcome},
 };
 
-/// The width of wrapped sentences.
-const WIDTH_MAX: usize = 96;
-/// The number of lines about a failed attempt. The full report is in a file.
-const EXPLANATION_LINES_MAX: usize = 12;
-/// The number of further lines for a run with a timeline, which takes the place of a diagnosis.
-const TIMELINE_LINES: usize = 10;
 /// The number of lines of a test's message in a brief description.
 const MESSAGE_LINES_MAX: usize = 6;
 /// The number of lines that are shown of what a failed run has printed.
@@ -56,19 +53,17 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     };
     text +=
         &format!("\nMilestone {} {state}. Your task:\n{}\n", index + 1, wrapped(milestone.task));
+    let then = format!("then:   {}", make_next(checker, step));
     if stop.outcome == Outcome::NotBegun {
-        text += &new_task(&stop.unmet);
-    } else if stop.may_be_unwritten {
-        if can_be_due_to_missing_code(&stop.unmet.run) {
-            text +=
-                "This milestone is new, so the failure may only show that its code is missing.\n";
-        }
-        text += &failed_check(checker, &stop.unmet);
-        text += &format!("task:   {}\n", section(stop.unmet.place));
-    } else {
-        text += &failed_check(checker, &stop.unmet);
+        return text + &new_task(&stop.unmet) + &then;
     }
-    text + "then:   " + &make_next(checker, step)
+    if stop.may_be_unwritten && can_be_due_to_missing_code(&stop.unmet.run) {
+        text += "This milestone is new, so the failure may only show that its code is missing.\n";
+    }
+    let is_linked = stop.unmet.broken_rule().is_some_and(|(place, _)| place == stop.unmet.place);
+    let task = (stop.may_be_unwritten && !is_linked)
+        .then(|| format!("task:   {}\n", section(stop.unmet.place)));
+    text + &failed_check(checker, &stop.unmet, &(task.unwrap_or_default() + &then))
 }
 
 /// Returns whether missing code can cause the run's failure. Missing code neither stops the virtual
@@ -155,7 +150,8 @@ pub(crate) fn describe_broken_rule(case: &TestCase, run: &JobOutcome) -> String 
         Purpose::Advice => "    advice that is not followed: ",
         _ => "    broken rule: ",
     };
-    wrap(rule.statement, label, "        ", WIDTH_MAX) + &format!("    read: {}\n", section(place))
+    wrap(rule.statement, label, "        ", TERMINAL_COLUMNS)
+        + &format!("    read: {}\n", section(place))
 }
 
 /// Says where a task begins and what to read. Nothing has gone wrong, so it reports no failure.
@@ -185,29 +181,43 @@ fn last_prints(Unmet { job, run, .. }: &Unmet) -> String {
         + &indented(&lines.join("\n"), 4)
 }
 
-/// Describes a failed check with the report of its run, and says what to do about it.
-pub(super) fn failed_check(checker: &Checker, unmet: &Unmet) -> String {
+/// Describes a failed check with the report of its run, and says what to do about it. The text ends
+/// with `last_lines`, and fits on one screen.
+pub(super) fn failed_check(checker: &Checker, unmet: &Unmet, last_lines: &str) -> String {
+    let Unmet { job, run, .. } = unmet;
+    let mut report = build_and_save_report(job, run);
+    report.add_prints(&last_prints(unmet));
+    let mut footer = String::new();
+    footer.extend(report.file.iter().map(|file| format!("report: {}\n", file.display())));
+    footer.extend(report.timeline_command.iter().map(|command| format!("timeline: {command}\n")));
+    footer += &format!("{}\n", replay_line(job, run));
+    footer.extend(skip_line(checker, unmet));
+    footer.extend(unmet.broken_rule().map(|(place, _)| format!("read:   {}\n", section(place))));
+    footer += last_lines;
+    let heading = heading(unmet);
+    let explanation = report.explanation(rows_left(&[&heading, &footer]));
+    heading + &explanation + &footer
+}
+
+/// Says how to go on without the failed check. Returns `None` if the code has panicked, hung or
+/// died, because that is a bug in any design, and later tests would meet it again.
+fn skip_line(checker: &Checker, unmet: &Unmet) -> Option<String> {
+    use FailureKind::{Deadlock, Died, Hang, Panic};
     let Unmet { place, requirement, job, run } = unmet;
-    let (report, broken) = (build_and_save_report(job, run), unmet.broken_rule());
-    let (skipped, name) = match requirement.subject {
-        Subject::Rule(rule) if broken == Some((*place, rule)) => ("this rule", rule.id),
-        Subject::Rule(_) => ("this test", job.case.name),
-        Subject::Official => ("the official tests", &*requirement.id),
-        Subject::Extra => ("the extra tests", &*requirement.id),
+    let kind = run.record.failure.as_ref().map(|failure| failure.kind);
+    if matches!(kind, Some(Panic | Hang | Deadlock | Died)) {
+        return None;
+    }
+    let name = match requirement.subject {
+        Subject::Rule(rule) if unmet.broken_rule() == Some((*place, rule)) => rule.id,
+        Subject::Rule(_) => job.case.name,
+        Subject::Official | Subject::Extra => &requirement.id,
     };
     // Without saved results, the earlier choices have to be repeated.
     let earlier = checker.skipped.iter().filter(|_| checker.saved.is_none());
     let names: Vec<String> = earlier.cloned().chain([name.replace(' ', "-")]).collect();
-    let room =
-        EXPLANATION_LINES_MAX + report.timeline_command.as_ref().map_or(0, |_| TIMELINE_LINES);
-    let mut text = heading(unmet) + &report.explanation(room) + &last_prints(unmet);
-    text += &format!("\nTo go on without {skipped}, which leaves the milestone open:\n");
-    text += &format!("    {} ARGS=--skip={}\n\n", make_next(checker, place.step), names.join(","));
-    text.extend(report.file.map(|file| format!("report: {}\n", file.display())));
-    text.extend(report.timeline_command.map(|command| format!("timeline: {command}\n")));
-    text += &format!("{}\n", replay_line(job, run));
-    text.extend(broken.map(|(place, _)| format!("read:   {}\n", section(place))));
-    text
+    let command = make_next(checker, place.step);
+    Some(format!("to skip it for now: {command} ARGS=--skip={}\n", names.join(",")))
 }
 
 /// Describes a failed check with only the test's message.
@@ -349,5 +359,5 @@ fn earlier_step(checker: &Checker, step: &'static Step, is_deferred: bool) -> St
 
 /// Wraps a paragraph into indented lines.
 fn wrapped(paragraph: &str) -> String {
-    wrap(paragraph, "    ", "    ", WIDTH_MAX)
+    wrap(paragraph, "    ", "    ", TERMINAL_COLUMNS)
 }

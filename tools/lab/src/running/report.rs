@@ -238,7 +238,14 @@ impl Totals {
 
     /// Returns the last lines of a report for people. The very last line is meant for scripts.
     pub(crate) fn closing_lines(&self) -> String {
-        let mut text = self.warnings.text(self.failed > 0 || self.has_last_screen) + &self.beyond;
+        self.warnings.text(self.failed > 0 || self.has_last_screen)
+            + &self.beyond
+            + &self.final_counts()
+    }
+
+    /// Returns those of the closing lines that follow the explanation of a failure.
+    pub(crate) fn final_counts(&self) -> String {
+        let mut text = String::new();
         if self.finished_or_left_out_count() < self.planned {
             let why = if self.interrupted.is_some() {
                 "interrupted"

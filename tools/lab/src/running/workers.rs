@@ -105,7 +105,8 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     let (beyond, failed) = collected?;
     totals.beyond = beyond.summary_text(&session.plan, totals.exit_code() == PASSED);
     if session.plan.explains_one_failure && totals.interrupted.is_none() {
-        let screen = failed.into_last_screen(&session, &mut signals).await?;
+        let screen =
+            failed.into_last_screen(&totals.final_counts(), &session, &mut signals).await?;
         totals.beyond += &screen.text;
         totals.has_last_screen = !screen.text.is_empty();
         totals.faults += u64::from(screen.has_found_fault);

@@ -4,6 +4,23 @@ use std::fs;
 
 use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
+/// Returns the lines of `lab`'s output that a terminal of 80 × 24 still shows completely, after
+/// `make` has reported the exit status and the shell has printed its prompt.
+pub(crate) fn last_screen(printed: &str) -> String {
+    let mut rows = 0;
+    let lines = printed.split_inclusive('\n').rev().take_while(|line| {
+        rows += line.trim_end().chars().count().div_ceil(80).max(1);
+        rows <= 22
+    });
+    printed[printed.len() - lines.map(str::len).sum::<usize>()..].to_owned()
+}
+
+/// Returns the full report that `printed` names.
+pub(crate) fn full_report(printed: &str) -> String {
+    let file = printed.lines().find_map(|line| line.trim().strip_prefix("full report: "));
+    fs::read_to_string(file.expect("the report names its file")).expect("the file can be read")
+}
+
 /// Runs a test that must fail, and returns the output.
 fn output_of_failing_test(test: &str) -> String {
     run_lab_expecting_code(1, &["test", test, "--seed", "1"])
@@ -13,7 +30,9 @@ fn output_of_failing_test(test: &str) -> String {
 /// selects three servers by their offset from the leader.
 #[test]
 fn reports_print_server_ids_modulo_the_group_size() {
-    let report = output_of_failing_test("TestFixtureLeader2B");
+    let lab = LabRunner::new();
+    let output = lab.run(&["test", "TestFixtureLeader2B", "--seed", "1"]);
+    let report = full_report(&output_to_string(&output.stdout));
     assert_contains_all(
         &report,
         &["no leader within 5s among servers [", "waiting for a leader among servers ["],
@@ -79,13 +98,14 @@ fn a_report_says_why_its_trace_cannot_be_read_and_does_not_suggest_reading_it() 
 /// The panic shows its own cause, so it is explained although it is not the first failure. Only its
 /// run is repeated with a trace.
 #[test]
-fn a_command_ends_with_its_most_useful_failure_in_at_most_20_lines() {
+fn a_command_ends_with_its_most_useful_failure_on_one_screen() {
     let lab = LabRunner::new();
     let tests = ["TestFixtureIndex2B", "TestFixtureCheck", "TestFixtureTaskPanic"];
     let printed = output_to_string(&lab.run(&[&["test", "--seed=1"], &tests[..]].concat()).stdout);
     let (results, last) =
         printed.split_once("look at this failure first: ").expect("one is chosen");
-    assert!(last.starts_with("TestFixtureTaskPanic\n") && last.lines().count() <= 20, "{printed}");
+    assert!(last.starts_with("TestFixtureTaskPanic\n"), "{printed}");
+    assert!(last_screen(&printed).contains(last), "{printed}");
     assert_eq!([results, last].map(|text| text.matches("--- FAIL").count()), [3, 0], "{printed}");
     assert_contains_all(results, &["run it alone: make test-sim TEST=TestFixtureCheck SEED=1\n"]);
     let files = fs::read_dir(lab.folder.path().join("lab")).expect("a trace is kept");

@@ -8,6 +8,8 @@ use std::{fs, path::Path, process::Command, thread};
 
 use test_support::{LabRunner, assert_contains_all, includes_repetitions, output_to_string};
 
+use crate::failure_messages::last_screen;
+
 /// Builds the programs of Lab 1, which its suite starts.
 pub(crate) fn build_lab_1_programs() {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
@@ -143,6 +145,20 @@ exec 2>&-; echo $$ >> pid; exit 1";
             "which has exited without reporting it",
         ],
     );
+}
+
+/// The coordinator outlives the panic of its thread.
+#[test]
+fn the_report_shows_a_panic_once() {
+    let coordinator = r#"echo "listening
+
+thread '<unnamed>' (7) panicked at mapreduce/src/coordinator.rs:1:9:
+no such task
+note: run with \`RUST_BACKTRACE=1\` environment variable to display a backtrace" >&2; sleep 60"#;
+    let printed = run_wc_test_with_scripts(coordinator, "exec sleep 60");
+    assert_contains_all(&last_screen(&printed), &["coordinator.rs:1: no such task\n", "listening"]);
+    assert_eq!(printed.matches("no such task").count(), 1, "{printed}");
+    assert!(!printed.contains("RUST_BACKTRACE"), "{printed}");
 }
 
 /// The scripts report no events, like a solution from an old handout.

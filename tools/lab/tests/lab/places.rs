@@ -7,6 +7,8 @@ use std::{fs, path::Path, process::Command};
 
 use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
+use crate::failure_messages::{full_report, last_screen};
+
 /// Returns `file:line` for the first line that contains `code` after the line that contains
 /// `after`.
 pub(crate) fn find_source_location(file: &str, after: &str, code: &str) -> String {
@@ -67,16 +69,13 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
 
 #[test]
 fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
-    let text = run_lab_expecting_code(1, &["test", "TestFixtureNoAnswer2A"]);
+    let lab = LabRunner::new();
+    let text = output_to_string(&lab.run(&["test", "TestFixtureNoAnswer2A"]).stdout);
     let test =
         find_source_location(RAFT_FIXTURES_FILE, "async fn test_never_ends_2a", "answer.await");
-    assert_contains_all(
-        &text,
-        &[
-            &format!("    {test}: test took longer than 120 seconds"),
-            &format!("    the test waits at {test}"),
-        ],
-    );
+    let message = format!("    {test}: test took longer than 120 seconds");
+    assert_contains_all(&last_screen(&text), &[&message]);
+    assert_contains_all(&full_report(&text), &[&format!("    the test waits at {test}")]);
     let tick = find_source_location(RAFT_NODE_FILE, "async fn tick_forever", "tokio::select!");
     let apply = find_source_location(
         RAFT_NODE_FILE,

@@ -68,14 +68,16 @@ fn shortened(message: &str) -> String {
     message.chars().take(MESSAGE_CHARS_MAX).collect()
 }
 
-/// Returns what a process printed before the error, panic or stack overflow that ended it.
-pub(crate) fn before_error(text: &str) -> &str {
-    let start_of_last = |prefix: &str| {
-        let later = text.rfind(&format!("\n{prefix}"));
-        later.or(text.starts_with(prefix).then_some(0))
+/// Returns what a process printed before its first panic or stack overflow, or else before the error
+/// that ended it.
+pub(super) fn before_error(text: &str) -> &str {
+    let starts = |prefix| {
+        let all = text.match_indices(prefix).map(|(at, _)| at);
+        all.filter(|at| *at == 0 || text[..*at].ends_with('\n'))
     };
-    let prefixes = [THREAD_PREFIX, MAIN_ERROR_PREFIX, ERROR_MESSAGE_PREFIX];
-    &text[..prefixes.into_iter().find_map(start_of_last).unwrap_or(text.len())]
+    let last_error = [MAIN_ERROR_PREFIX, ERROR_MESSAGE_PREFIX].map(|prefix| starts(prefix).last());
+    let start = starts(THREAD_PREFIX).next().or(last_error.into_iter().flatten().next());
+    &text[..start.unwrap_or(text.len())]
 }
 
 /// Returns the last `count` different lines of a log, with repeats folded.
@@ -103,6 +105,7 @@ mod tests {
             (exit(1), "Error: a\n\nCaused by:\n    b\n", "exited with an error: a: b"),
             (exit(3), "", "exited with status 3, as `process::exit(3)` does"),
             (exit(101), panic, "panicked at a.rs:1: no task"),
+            (exit(101), &panic.repeat(2), "panicked at a.rs:1: no task"),
             (abort, overflow, "had a stack overflow."),
             (abort, "", "aborted"),
             (signal(Signal::SIGKILL as i32), "", "was ended by a signal (signal: 9 (SIGKILL))"),

@@ -17,6 +17,7 @@ use super::{
     activity::{Activity, Sample, Samples},
     history::{History, ProcessEvent, micros_since_1970},
     journal,
+    panics::first_panic_in_log,
     printed::{self, ERROR_MESSAGE_PREFIX},
     test_folder::read_text,
     timeline,
@@ -443,10 +444,13 @@ impl ProcessRecord {
         })
     }
 
-    /// Returns a line for each of the last prints, apart from the error that has ended the process.
+    /// Returns a line for each of the last prints, apart from a panic or the error that has ended the
+    /// process, which the report shows elsewhere.
     fn last_prints(&self) -> Vec<String> {
         let text = self.read_log();
-        let has_error = self.failure_status().is_some() && self.end != ExitState::Settled;
+        // A process outlives the panic of one of its threads.
+        let has_error = self.end != ExitState::Settled
+            && (self.failure_status().is_some() || first_panic_in_log(&text).is_some());
         let text = if has_error { printed::before_error(&text) } else { &text };
         let mut lines = printed::last_lines(text, LAST_PRINTS_MAX);
         lines.last_mut().into_iter().for_each(|last| *last += printed::remark_on_gap(text));

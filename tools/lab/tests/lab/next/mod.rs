@@ -8,6 +8,7 @@ use progress::{Mark, Standing, checklist};
 use test_support::assert_contains_all;
 
 use self::stand_in::{RAFT, Workspace, rule_of_milestone, source};
+use crate::failure_messages::last_screen;
 
 /// Joins the lines that a screen has wrapped.
 fn unwrapped(screen: &str) -> String {
@@ -32,7 +33,7 @@ fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
             &format!("The rule `{}` is broken.", rule.id),
             rule.statement,
             "The request was late. An entry was lost.",
-            &format!("replay: make test-2A TEST={test} SEED=13 read: "),
+            &format!("replay: make test-2A TEST={test} SEED=13 to skip "),
             &format!(".md#{} then: make next", milestone.section),
         ],
     );
@@ -131,7 +132,9 @@ fn a_screen_names_only_the_rule_that_the_run_has_broken() {
         workspace.edit(RAFT, &source(&format!("{test}:*|TestFirst2A:*"), result));
         let screens =
             ["next 2A", "test 2A"].map(|command| unwrapped(&workspace.expect(1, command)));
-        assert_contains_all(&screens[0], &[expected[0], expected[1], &format!("--skip={test}")]);
+        assert_contains_all(&screens[0], &expected);
+        let can_be_skipped = !["panic", "hang"].contains(&result);
+        assert_eq!(screens[0].contains(&format!("--skip={test}")), can_be_skipped, "{screens:#?}");
         for kept in [rule.id, rule.statement, milestone.section] {
             assert!(!screens.concat().contains(kept), "`{kept}` in {screens:#?}");
         }
@@ -155,6 +158,20 @@ fn a_screen_shows_the_last_prints_of_the_failed_run() {
     assert_contains_all(&replay, &["\n1\n2\n", "\n500\n--- FAIL", "index out of bounds"]);
     workspace.edit(RAFT, &source("*", "panic"));
     assert!(!workspace.expect(1, "next 2A").contains("printed"));
+}
+
+#[test]
+fn the_last_screen_holds_a_panic_and_its_line_among_long_prints() {
+    let workspace = Workspace::new(true);
+    let prints = "for n in 1 2 3 4 5; do printf \"step $n %090d\\n\" 0; done\n";
+    let code = source("*", "panic") + prints + "\n\n\n\n  : 'log[index]'\n";
+    workspace.edit(RAFT, &code);
+    let warning = format!("raft {RAFT}:1: {}\n", "unused ".repeat(28));
+    for command in ["next 2A", "test 2A", "test TestFirst2A"] {
+        let (_, printed) = workspace.run_after_compiler_warnings(command, &warning.repeat(3));
+        let panic = "raft/src/lib.rs:7: index out of bounds\n    line 7 is `: 'log[index]'`\n";
+        assert_contains_all(&last_screen(&printed), &[panic, "compiler warning: "]);
+    }
 }
 
 /// The first run fails at once, and its traced repetition does something else.
@@ -239,7 +256,7 @@ fn a_panic_or_a_hang_is_a_failure_even_in_a_new_milestone() {
         for _ in 0..2 {
             let screen = workspace.expect(code, "next 2A");
             assert_contains_all(&screen, &[&expected[..], &[".md#"]].concat());
-            for of_failure in ["replay: ", "--skip", "test `"] {
+            for of_failure in ["replay: ", "test `"] {
                 assert_eq!(screen.contains(of_failure), code == 1, "{screen}");
             }
         }

@@ -19,6 +19,7 @@ use protocol::{
     TestListing,
     course::{Lab, Step, steps_selected_by},
 };
+use runner::compiler_warnings::COMPILER_WARNINGS_VARIABLE;
 use serde_json::json;
 use test_support::{LabRunner, output_to_string};
 
@@ -115,8 +116,18 @@ impl Workspace {
 
     /// Runs `lab`, and returns its exit status and its output.
     pub(super) fn run(&self, arguments: &str) -> (Option<i32>, String) {
+        self.run_after_compiler_warnings(arguments, "")
+    }
+
+    /// Works like `run`, as if the build had passed these warnings on.
+    pub(super) fn run_after_compiler_warnings(
+        &self,
+        arguments: &str,
+        warnings: &str,
+    ) -> (Option<i32>, String) {
         self.write("runs", "");
         let mut command = self.lab.command(&arguments.split(' ').collect::<Vec<_>>());
+        command.env(COMPILER_WARNINGS_VARIABLE, warnings);
         let output = command.env("LAB_SUITES", self.root().join("programs")).output();
         let output = output.expect("lab can be started");
         (output.status.code(), output_to_string(&[output.stdout, output.stderr].concat()))
