@@ -26,7 +26,7 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
                 id: "rsm-follower-refuses",
                 purpose: Purpose::Progress,
                 statement: "If Raft refuses the command, `submit` returns `NotLeader`.",
-                tests: &["TestFollowerSubmit4A"],
+                tests: &["TestFollowerSubmit4A", "TestCandidateSubmit4A"],
             },
             Rule {
                 id: "rsm-returns-own-output",

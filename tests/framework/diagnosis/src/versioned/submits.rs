@@ -151,8 +151,12 @@ impl Evidence<'_> {
         let (calls, entries) = (calls_since(first.at).count(), self.entries_after(first).count());
         if entries < calls {
             if self.contents.log(server).is_some() {
-                let text =
-                    format!("{server} has sent entries for at most {entries} of {calls} calls");
+                let text = match entries {
+                    0 => format!("{server} has sent no entry since the call"),
+                    _ => {
+                        format!("{server} has sent entries for at most {entries} of {calls} calls")
+                    }
+                };
                 findings.add_line(self.end, text);
             }
             return None;

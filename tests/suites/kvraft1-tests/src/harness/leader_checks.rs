@@ -17,6 +17,34 @@ impl<S: Server> Group<S> {
         self.cluster.route_to_leader(&client.endpoint_names(&self.names())).await;
     }
 
+    /// Judges each row of Lab 2's table of answers. A clerk that has looked for the leader may
+    /// return `ErrMaybe` instead of `ErrVersion`, so a last Put is led straight to the leader.
+    pub async fn check_put_rules(&self, client: &mut Client<impl KvClerk>) {
+        client.check_put_rules().await;
+        let Group { cluster, tester, .. } = self;
+        let (leader, endpoints) =
+            (wait_for_leader(tester.sim(), self).await, client.endpoints.clone());
+        let (term, calls) =
+            (cluster.current_term_of(leader), endpoints.watch_calls_to(&self.names()));
+        // That check has left the key with version 2.
+        let put = tester.expect_return("a Put", client.put("rules", "late", 1));
+        let result = tokio::select! {
+            biased;
+            () = self.route_to_leader(&endpoints) => unreachable!("the routing never ends"),
+            result = put => result,
+        };
+        let is_certain = calls.request_count() == 1
+            && calls.are_all_calls_answered()
+            && cluster.current_term_of(leader) == term;
+        let _judging = tester.sim().judge_rule();
+        tester.sim().check_with_symptom(
+            Symptom::WrongResult,
+            !is_certain || result != Err(Error::Maybe),
+            "The key had version 2. The clerk sent a Put with version 1 only once, and the leader \
+             answered it. That Put returned ErrMaybe instead of ErrVersion.",
+        );
+    }
+
     /// Checks the calls of new clients while one of their messages, or this group, is slow.
     pub async fn check_slow_calls<C: KvClerk>(
         &self,

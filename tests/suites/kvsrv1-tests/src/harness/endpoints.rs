@@ -127,12 +127,17 @@ pub struct CallDetector {
 impl CallDetector {
     /// Returns whether a request has been sent since [`Endpoints::watch_calls_to`] was called.
     pub fn has_seen_a_call(&self) -> bool {
-        self.requests.load(Ordering::Relaxed) > 0
+        self.request_count() > 0
+    }
+
+    /// Returns the number of those requests.
+    pub fn request_count(&self) -> usize {
+        self.requests.load(Ordering::Relaxed)
     }
 
     /// Returns whether the reply to each of those requests has reached the client.
     pub fn are_all_calls_answered(&self) -> bool {
-        self.replies.load(Ordering::Relaxed) == self.requests.load(Ordering::Relaxed)
+        self.replies.load(Ordering::Relaxed) == self.request_count()
     }
 }
 

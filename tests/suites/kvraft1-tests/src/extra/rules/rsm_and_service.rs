@@ -1,9 +1,10 @@
 //! Small extra tests for the first milestones, which the other tests would ask too much of.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use kvsrv1_tests::api::KvClerk;
 use kvsrv1_tests::{CALL_TIME_LIMIT, Client, UncertainPut};
+use raft_storage::Term;
 use simulator::{Case, Sim, Slow, SlowPeers, SlowRound, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
@@ -19,6 +20,7 @@ use crate::{
 pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Extra "TestFirstCommand4A" first_command_4a "Test: every server applies a command (4A)";
     "rsm1" Extra "TestFollowerSubmit4A" follower_submit_4a "Test: a follower refuses a command (4A)";
+    "rsm1" Extra "TestCandidateSubmit4A" candidate_submit_4a "Test: a candidate refuses a command, and is then elected (4A)";
     "rsm1" Extra "TestOutputs4A" outputs_4a "Test: each submit returns its own output (4A)";
     "rsm1" Extra "TestIsolatedLeader4A" isolated_leader_4a "Test: a leader without a majority keeps its callers waiting (4A)";
     "rsm1" Extra "TestFormerLeader4A" former_leader_4a "Test: a former leader releases its callers (4A)";
@@ -88,6 +90,61 @@ async fn follower_submit_4a(sim: Sim) {
     let output = counters.tester.expect_return(&call, submit).await;
     sim.check(output.is_none(), format!("{call} returned an output instead of NotLeader."));
     counters.tester.end_section();
+}
+
+/// A candidate gets a command just before it wins its election. Raft has refused that command, so
+/// `submit` must return, although its server now leads in the term that `start` has reported.
+async fn candidate_submit_4a(sim: Sim) {
+    let counters = CounterCluster::start(&sim, None);
+    let (leader, term, submit) = submit_to_next_leader(&counters).await;
+    let server = counters.server(leader);
+    let call = format!(
+        "Server {leader} got a command as a candidate, and then won that election. Its submit"
+    );
+    // A `submit` that collects commands for a while may have reached Raft after the election.
+    let is_refused = || server.value() == 0 && server.term() == term;
+    let output = counters.tester.judge_return(&call, submit, is_refused).await;
+    sim.check_rule(
+        output.is_none() || server.value() > 0,
+        format!("{call} returned an output, although no command was applied."),
+    );
+    counters.tester.end_section();
+}
+
+/// Submits a command to each server in each of its terms, until one is elected. Returns that
+/// leader, its term, and the call that it got in that term.
+async fn submit_to_next_leader(
+    counters: &CounterCluster,
+) -> (usize, Term, impl Future<Output = Option<Option<u64>>> + use<>) {
+    const STEP: Duration = Duration::from_millis(2);
+    let CounterCluster { tester, group, .. } = counters;
+    let (sim, net, cluster) = (tester.sim(), tester.net(), &group.cluster);
+    let pairs = (0..SERVER_COUNT).flat_map(|i| (0..SERVER_COUNT).map(move |j| (i, j)));
+    let links: Vec<_> = pairs.filter_map(|(i, j)| cluster.endpoint_name(i, j)).collect();
+    let (mut calls, deadline) = (BTreeMap::new(), sim.now() + CALL_TIME_LIMIT);
+    while sim.now() < deadline {
+        links.iter().for_each(|link| net.hold_replies(link));
+        sleep(STEP).await;
+        let count = calls.len();
+        for i in group.server_ids() {
+            let server = counters.server(i);
+            let (term, is_leader) = server.rsm.get_state();
+            if is_leader {
+                links.iter().for_each(|link| net.release(link));
+                let call = calls.remove(&(i, term));
+                return (i, term, call.unwrap_or_else(|| sim.skip("the election was too quick")));
+            }
+            calls.entry((i, term)).or_insert_with(|| {
+                let submit = server.submit_until_crash(INCREMENT_COMMAND);
+                cluster.on_behalf_of(i, || tester.spawn(submit))
+            });
+        }
+        // Votes pass only when each candidate has had its command for a step.
+        if calls.len() == count {
+            links.iter().for_each(|link| net.release(link));
+        }
+    }
+    sim.fail("no leader was elected")
 }
 
 /// Ten increments are submitted to the leader at once, and their calls must return the values 1 to

@@ -51,7 +51,7 @@ async fn shared_configuration_5a(sim: Sim) {
 /// A single group and its clerk follow the rules of Lab 2 when no message is lost.
 async fn put_rules_5a(sim: Sim) {
     let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
-    harness.make_client().check_put_rules().await;
+    harness.group(1).check_put_rules(&mut harness.make_client()).await;
     harness.tester.end_section();
 }
 
