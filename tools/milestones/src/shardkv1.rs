@@ -95,9 +95,9 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-absent-shard-refused",
                 purpose: Purpose::Safety,
-                statement: "A group refuses requests for a shard that has left, and the clerk then \
-                            finds its new group.",
-                tests: &["TestLateClerk5A"],
+                statement: "A group refuses requests for a shard that it does not have, and the \
+                            clerk then finds the right group.",
+                tests: &["TestLateClerk5A", "TestEmptyGroup5A"],
             },
             Rule {
                 id: "shardkv1-frozen-shard-refuses",
@@ -320,13 +320,13 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
                 id: "shardkv1-old-change-not-published",
                 purpose: Purpose::Safety,
                 statement: "A replaced controller never publishes its old configuration.",
-                tests: &["TestLatePublication5C"],
+                tests: &["TestLatePublication5C", "TestStalledController5C"],
             },
             Rule {
                 id: "shardkv1-replaced-controller-returns",
                 purpose: Purpose::Progress,
                 statement: "A replaced controller returns, even if a group that it needs is gone.",
-                tests: &["TestSupersededController5C"],
+                tests: &["TestSupersededController5C", "TestStalledLeave5C"],
             },
         ],
     },

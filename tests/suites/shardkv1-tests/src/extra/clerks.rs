@@ -2,8 +2,8 @@
 
 use kvsrv1_tests::api::Clerk;
 use kvsrv1_tests::api::{Error, KvClerk};
-use kvsrv1_tests::{Client, UncertainPut};
-use simulator::{Case, Sim, cases};
+use kvsrv1_tests::{Client, SERVER_NAME, UncertainPut};
+use simulator::{Case, Sim, cases, finding};
 use tokio::time::sleep;
 
 use super::fixture::{Fixture, key_in_shard, value_of};
@@ -12,6 +12,7 @@ use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND, shardcfg::Gid};
 pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestLostReplies5A" lost_replies_5a "Test (5A): lost requests and replies in one group";
     "shardkv1" Extra "TestLateClerk5A" late_clerk_5a "Test (5A): requests reach a group after their shard has left";
+    "shardkv1" Extra "TestEmptyGroup5A" empty_group_5a "Test (5A): clerks call a group that has left and lost its storage";
     "shardkv1" Extra "TestDepartedGroup5A" departed_group_5a "Test (5A): a clerk calls a group that is gone";
     "shardkv1" Extra "TestOvertakenClerk5A" overtaken_clerk_5a "Test (5A): a shard moves during a call";
     "shardkv1" Extra "TestSlowServers5A" slow_servers_5a "Test (5A): each message of a clerk takes ten seconds";
@@ -72,6 +73,46 @@ async fn late_clerk_5a(sim: Sim) {
         &[(1, Fate::ArrivesAfterMove)],
     )
     .await;
+}
+
+/// Group 2 leaves, and starts again without storage, as it may before it joins again. It has no
+/// shards then, so it must refuse the clerks that still have the old configuration.
+async fn empty_group_5a(sim: Sim) {
+    let mut fixture = Fixture::start_without_changes(&sim, None).await;
+    fixture.change_and_write().await;
+    let (tester, harness) = (fixture.tester.clone(), fixture.harness.clone());
+    let shard = fixture.moving[0];
+    // One clerk may remember the configuration. The other gets it late, even if it queries anew.
+    let [mut early, mut late] = [(); 2].map(|()| harness.make_client());
+    fixture.check_key("Group 2 joined.", &mut early, shard).await;
+    let query = late.endpoints.endpoint_names(&[SERVER_NAME.into()]).remove(0);
+    tester.net().hold_replies(&query);
+    let get = tester.spawn(async move { late.get(&key_in_shard(shard)).await });
+    sleep(SECOND / 50).await;
+    let leave = fixture.begin_change(None).await;
+    fixture.finish(leave).await;
+    fixture.check_key("Group 2 left.", &mut harness.make_client(), shard).await;
+    harness.create_group(2).await;
+    harness.group(2).cluster.settled_leader().await;
+
+    let story = format!(
+        "A clerk learned that group 2 has shard {shard}. That group then left, and started again \
+         without storage."
+    );
+    let (call, key) = (format!("{story} The clerk's Get"), key_in_shard(shard));
+    let _judging = sim.judge_rule();
+    tester.net().release(&query);
+    let gets = async { tokio::join!(biased; early.get(&key), get) };
+    if let (Err(error), _) | (_, Err(error)) = tester.expect_return(&call, gets).await {
+        let cause = finding!(
+            "that is not the answer of group 1, where a new clerk has just read the key.",
+            remedy: "Only group 1 starts with shards. Any other group must refuse a shard until \
+                     it is installed, and the clerk must then query again."
+        );
+        let symptom = format!("{call} returned {error}, although its key exists.");
+        tester.fail_with_cause(symptom, ("empty_group_answers", cause));
+    }
+    tester.end_section();
 }
 
 /// A Get and a Put get no answer from a group that leaves for good, and must end at the new group.

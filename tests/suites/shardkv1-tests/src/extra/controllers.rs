@@ -202,25 +202,38 @@ async fn wake_replaced_controllers(sim: Sim, steps: &[Step], is_about_return: bo
              group 2 {fate}, and the controller continued.",
             step.description()
         );
-        let expected = fixture.observer.query().await;
-        old.interceptor.resume();
-        let judge = |is_own, id| if is_own { sim.judge_rule() } else { sim.judge_other_rule(id) };
-        let judging = judge(is_about_return, "shardkv1-replaced-controller-returns");
-        fixture.tester.expect_return(&format!("{story} Its change_config_to"), old.call).await;
-        drop(judging);
-        let found = fixture.observer.query().await;
-        let judging = judge(!is_about_return, "shardkv1-old-change-not-published");
-        sim.check(
-            found == expected,
-            format!(
-                "{story} It has replaced configuration {} with one that has the number {}.",
-                expected.num, found.num
-            ),
-        );
-        drop(judging);
-        fixture.check_keys_with_story(&story).await;
+        resume_replaced_controller(&mut fixture, old, &story, is_about_return).await;
     }
     fixture.tester.end_section();
+}
+
+/// Resumes a controller whose change others have completed. It must return, and must not take them
+/// back to an older configuration. The test's own rule is the former if `is_about_return`.
+pub(super) async fn resume_replaced_controller(
+    fixture: &mut Fixture,
+    old: Change,
+    story: &str,
+    is_about_return: bool,
+) {
+    let (sim, expected) = (fixture.tester.sim().clone(), fixture.observer.query().await);
+    // A controller that has not called a group yet may make its change under a higher number.
+    let may_renumber = !old.interceptor.has_reached(Step::Freeze);
+    old.interceptor.resume();
+    let judge = |is_own, id| if is_own { sim.judge_rule() } else { sim.judge_other_rule(id) };
+    let judging = judge(is_about_return, "shardkv1-replaced-controller-returns");
+    fixture.tester.expect_return(&format!("{story} Its call"), old.call).await;
+    drop(judging);
+    let found = fixture.observer.query().await;
+    let judging = judge(!is_about_return, "shardkv1-old-change-not-published");
+    sim.check(
+        found == expected || (may_renumber && found.num > expected.num),
+        format!(
+            "{story} It has replaced configuration {} with one that has the number {}.",
+            expected.num, found.num
+        ),
+    );
+    drop(judging);
+    fixture.check_keys_with_story(story).await;
 }
 
 /// One controller has stored its change, and has not moved a shard yet. A rival that begins only

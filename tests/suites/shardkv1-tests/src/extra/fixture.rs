@@ -25,7 +25,7 @@ pub(super) fn value_of(shard: usize, version: Version) -> String {
     format!("{label:.<230}{label:.>20}", label = format!("shard {shard} v{version}"))
 }
 
-/// A call of `change_config_to` that runs in the background.
+/// A call of `change_config_to` or `init_controller` that runs in the background.
 pub(super) struct Change {
     pub(super) config: ShardConfig,
     pub(super) interceptor: Arc<Interceptor>,
@@ -40,6 +40,8 @@ pub(super) struct Fixture {
     pub(super) versions: [Version; SHARDS],
     /// The shards that move when group 2 joins or leaves.
     pub(super) moving: Vec<usize>,
+    /// Whether a join gives its group only the first of those shards, which makes a change short.
+    moves_one_shard: bool,
     /// Whether new controllers call `init_controller`, which part 5A does not have yet.
     pub(super) initializes_controllers: bool,
     /// Whether the interceptor has recognised a Put of a configuration in a change without faults.
@@ -70,6 +72,7 @@ impl Fixture {
             observer,
             versions: [0; SHARDS],
             moving: Vec::new(),
+            moves_one_shard: false,
             initializes_controllers: false,
             recognizes_configurations: false,
         };
@@ -79,22 +82,39 @@ impl Fixture {
         fixture
     }
 
+    /// Lets each later change move only one shard. Group 2 must not have joined yet.
+    pub(super) fn move_only_one_shard(&mut self) {
+        self.moves_one_shard = true;
+        self.moving.truncate(1);
+    }
+
     /// Returns the next configuration, in which a group has joined, or has left if it is a member.
     pub(super) async fn toggled_configuration(&mut self, gid: Gid) -> ShardConfig {
         let current = self.observer.query().await;
         let next =
             current.leave(gid).or_else(|| current.join(gid, self.harness.group(gid).names()));
-        next.expect("a group can either leave or join")
+        let mut next = next.expect("a group can either leave or join");
+        if self.moves_one_shard && next.is_member(gid) {
+            next.shards = current.shards;
+            next.shards[self.moving[0]] = gid;
+        }
+        next
     }
 
     /// Creates a controller whose messages are intercepted.
     pub(super) async fn controller(&mut self) -> (Controller, Arc<Interceptor>) {
-        let interceptor = Interceptor::new(&self.tester);
-        let mut controller =
-            self.harness.controller_with_make_end(|endpoints| interceptor.make_end(endpoints));
+        let (mut controller, interceptor) = self.uninitialized_controller();
         if self.initializes_controllers {
             self.tester.expect_return("init_controller", controller.init()).await;
         }
+        (controller, interceptor)
+    }
+
+    /// Like [`Fixture::controller`], but never calls `init_controller`.
+    pub(super) fn uninitialized_controller(&self) -> (Controller, Arc<Interceptor>) {
+        let interceptor = Interceptor::new(&self.tester);
+        let controller =
+            self.harness.controller_with_make_end(|endpoints| interceptor.make_end(endpoints));
         (controller, interceptor)
     }
 

@@ -80,6 +80,8 @@ pub(super) struct SentRequest {
 pub(super) struct Interceptor {
     tester: Tester,
     fault: Lock<Option<(Step, Fault)>>,
+    /// How many more requests pass before a pause, if one is planned.
+    requests_before_pause: Lock<Option<usize>>,
     sent: Lock<Vec<SentRequest>>,
     is_paused: watch::Sender<bool>,
     /// The method of the first request to the server that stores the configurations: a Get.
@@ -98,6 +100,7 @@ impl Interceptor {
         Arc::new(Interceptor {
             tester: tester.clone(),
             fault,
+            requests_before_pause: Lock::default(),
             sent,
             is_paused,
             get_method,
@@ -139,6 +142,12 @@ impl Interceptor {
         self.is_paused.send_replace(true);
     }
 
+    /// Lets `count` more requests pass, and pauses the controller at the next. A request that is
+    /// tried at several servers of a group counts once.
+    pub(super) fn pause_after(&self, count: usize) {
+        *self.requests_before_pause.lock() = Some(count);
+    }
+
     pub(super) fn is_paused(&self) -> bool {
         *self.is_paused.borrow()
     }
@@ -166,11 +175,25 @@ impl Interceptor {
         }
     }
 
+    /// Counts a request towards the pause that [`Interceptor::pause_after`] has planned.
+    fn count_request(&self) {
+        let mut left = self.requests_before_pause.lock();
+        if *left == Some(0) {
+            self.pause();
+        }
+        *left = left.and_then(|count| count.checked_sub(1));
+    }
+
     /// Records a request, and returns its position and its fault.
     fn record(&self, server: &str, method: &str, bytes: Vec<u8>) -> (usize, Option<Fault>) {
         let step = self.classify(server, method, &bytes);
         let mut sent = self.sent.lock();
         let is_first = !sent.iter().any(|other| other.step == step && other.server == server);
+        let is_retry = server != SERVER_NAME
+            && sent.last().is_some_and(|last| last.method == method && last.bytes == bytes);
+        if !is_retry {
+            self.count_request();
+        }
         let (server, method) = (server.into(), method.into());
         sent.push(SentRequest { step, server, method, bytes, has_values_in_reply: false });
         let fault = self.fault.lock().filter(|(at, _)| *at == step && is_first);

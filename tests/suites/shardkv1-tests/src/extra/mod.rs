@@ -30,6 +30,7 @@ pub(crate) fn cases() -> Vec<Case> {
         controllers::CASES,
         rules::sharded_service::CASES,
         rules::stages::CASES,
+        rules::stalls::CASES,
         CASES,
     ]
     .concat()

@@ -3,3 +3,4 @@
 
 pub(super) mod sharded_service;
 pub(super) mod stages;
+pub(super) mod stalls;
