@@ -166,6 +166,13 @@ pub(crate) const JOBS: &[Milestone] = &[
                 statement: "A map task that takes up to five seconds is not reassigned.",
                 tests: &["TestSlowTasks"],
             },
+            // This comes early, because a shared name can fail the tests of later rules by chance.
+            Rule {
+                id: "mr-own-temporary-file",
+                purpose: Purpose::Safety,
+                statement: "Two workers never write to the same temporary file.",
+                tests: &["TestTemporaryMapFile", "TestTemporaryReduceFile"],
+            },
             Rule {
                 id: "mr-late-report",
                 purpose: Purpose::Safety,
@@ -183,12 +190,6 @@ pub(crate) const JOBS: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A finished file is never rewritten in place.",
                 tests: &["TestRepeatedMap", "TestRepeatedReduce"],
-            },
-            Rule {
-                id: "mr-own-temporary-file",
-                purpose: Purpose::Safety,
-                statement: "Two workers never write to the same temporary file.",
-                tests: &["TestTemporaryMapFile", "TestTemporaryReduceFile"],
             },
             Rule {
                 id: "mr-lost-report",

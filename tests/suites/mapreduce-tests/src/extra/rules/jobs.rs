@@ -360,7 +360,10 @@ async fn report_beside_waiting_worker(mut job: SmallJob, function: Function) {
 /// exit in the next three seconds. Then the first resumes, and the output must be correct.
 /// Error: reduce tasks start before all map tasks are reported, or an idle worker exits.
 async fn idle_worker(sim: Sim) {
-    leave_second_worker_idle(start_job(&sim, "idle worker", 2).await, Map).await;
+    // The files share no word, so the two workers need not agree on a key's reduce task yet.
+    let texts = ["a b c d e f g h i j k l m", "n o p q r s t u v w x y z"];
+    let job = SmallJob::start(&sim, "idle worker", &texts, Timeout::Usual).await;
+    leave_second_worker_idle(job, Map).await;
 }
 
 /// Goal: a worker without a task waits while a reduce task is unfinished.
