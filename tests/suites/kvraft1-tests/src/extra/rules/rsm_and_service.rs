@@ -131,8 +131,10 @@ async fn submit_to_next_leader(
             let (term, is_leader) = server.rsm.get_state();
             if is_leader {
                 links.iter().for_each(|link| net.release(link));
-                let call = calls.remove(&(i, term));
-                return (i, term, call.unwrap_or_else(|| sim.skip("the election was too quick")));
+                let Some(call) = calls.remove(&(i, term)) else {
+                    sim.skip_for_design("a server was elected without waiting for a reply");
+                };
+                return (i, term, call);
             }
             calls.entry((i, term)).or_insert_with(|| {
                 let submit = server.submit_until_crash(INCREMENT_COMMAND);
