@@ -17,6 +17,7 @@ mod lab_2;
 mod lab_3;
 mod lab_4a;
 mod lab_4b;
+mod networks;
 mod spring_2026;
 
 /// Returns its argument, and fails to compile unless tasks can share it.
