@@ -22,7 +22,7 @@ use crate::{
     interference::Circumstances,
     machine::{oom_kill_count, peak_child_memory},
     pauses::{SupervisionClock, TICK_INTERVAL},
-    real_paths::with_real_paths,
+    real_paths::{correct_printed_paths, with_real_paths},
     signals::restore_default_hang_up,
     source::{Output, StreamReader},
     verdict::{ProcessExit, ReceivedMessages, final_run_record, start_failure_record},
@@ -65,6 +65,14 @@ pub struct SectionEvent {
 pub type SectionEventCallback =
     dyn Fn(SectionEvent) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
 
+/// Something that a run reports before its result, and that does not affect the result.
+pub enum Notice {
+    /// The run has seemed to be in an endless loop. This notice is repeated.
+    Stalled,
+    /// The code has blocked the thread on which all tasks run. Holds the call's line and a remedy.
+    BlockingCall(String),
+}
+
 /// Performs one run. If the future is dropped, the process and all its descendants are killed.
 ///
 /// `command` starts either the suite's program, or a sandbox helper with that program as argument.
@@ -73,15 +81,15 @@ pub async fn run(
     spec: &RunSpec,
     live: Option<&SectionEventCallback>,
 ) -> FinishedRun {
-    run_with_stall_callback(command, spec, live, &|| ()).await
+    run_with_notices(command, spec, live, &drop).await
 }
 
-/// Works like [`run`], and keeps calling `on_stall` once the run has seemed to be in an endless loop.
-pub async fn run_with_stall_callback(
+/// Works like [`run`], and passes each [`Notice`] to `notify`.
+pub async fn run_with_notices(
     command: Command,
     spec: &RunSpec,
     live: Option<&SectionEventCallback>,
-    on_stall: &(dyn Fn() + Sync),
+    notify: &(dyn Fn(Notice) + Sync),
 ) -> FinishedRun {
     let started = Instant::now();
     let killed = oom_kill_count();
@@ -96,7 +104,7 @@ pub async fn run_with_stall_callback(
             };
         }
     };
-    let mut exit = process.read_until_exit(spec, live, on_stall).await;
+    let mut exit = process.read_until_exit(spec, live, notify).await;
     let had_oom_kill = oom_kill_count() > killed;
     if exit.is_sigkill() && had_oom_kill {
         exit = ProcessExit::OutOfMemory(peak_child_memory());
@@ -180,7 +188,7 @@ impl RunProcess {
         &mut self,
         spec: &RunSpec,
         live: Option<&SectionEventCallback>,
-        on_stall: &(dyn Fn() + Sync),
+        notify: &(dyn Fn(Notice) + Sync),
     ) -> ProcessExit {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + KILL_DELAY_AFTER_TIME_LIMIT;
         let (mut deadline, last) = (limit, limit * TIME_LIMIT_EXTENSION_FACTOR_MAX);
@@ -208,9 +216,7 @@ impl RunProcess {
             if let Some(status) = status {
                 break ProcessExit::Ended(status);
             }
-            if self.inbox.has_stalled() {
-                on_stall();
-            }
+            self.pass_on_notices(notify);
             if self.inbox.heartbeat_count() != heartbeats && !self.reported {
                 heartbeats = self.inbox.heartbeat_count();
                 deadline = (now + limit).min(last);
@@ -237,8 +243,19 @@ impl RunProcess {
         self.group.kill();
         let rest = self.socket.drain();
         self.receive(&rest, spec, live).await;
+        self.pass_on_notices(notify);
         collect_output(&mut self.output, &self.stdout, &self.stderr);
         exit
+    }
+
+    fn pass_on_notices(&mut self, notify: &dyn Fn(Notice)) {
+        if self.inbox.has_stalled() {
+            notify(Notice::Stalled);
+        }
+        if let Some(mut note) = self.inbox.take_blocking_call() {
+            correct_printed_paths(&mut note);
+            notify(Notice::BlockingCall(note));
+        }
     }
 
     /// Kills a process that has missed its deadline, unless it has already exited. Returns how it

@@ -50,6 +50,7 @@ pub(crate) struct ReceivedMessages {
     /// inside the run's process.
     heartbeats: u32,
     has_stalled: bool,
+    blocking_call: Option<String>,
     has_reached_memory_limit: bool,
     sudden_end: Option<SuddenEnd>,
 }
@@ -83,6 +84,11 @@ impl ReceivedMessages {
         self.has_stalled
     }
 
+    /// Returns the note on a blocking call, if one has arrived since this was last called.
+    pub(crate) fn take_blocking_call(&mut self) -> Option<String> {
+        self.blocking_call.take()
+    }
+
     /// Consumes bytes from the socket. Returns the messages about the start or end of a section
     /// that have now arrived completely.
     pub(crate) fn receive(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<RunMessage> {
@@ -111,6 +117,7 @@ impl ReceivedMessages {
             // Only the code under test would send the other messages in a graded run.
             _ if spec.is_graded => {}
             RunMessage::Stalled => self.has_stalled = true,
+            RunMessage::BlockingCall(note) => self.blocking_call = Some(note.clone()),
             RunMessage::MemoryLimitReached => self.has_reached_memory_limit = true,
             RunMessage::Ending(end) => self.sudden_end = Some(end.clone()),
         }

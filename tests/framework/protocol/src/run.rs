@@ -179,6 +179,9 @@ pub enum RunMessage {
     Alive,
     /// The run is using the CPU without making progress, so it may turn out to hang.
     Stalled,
+    /// The code under test has blocked the thread on which all tasks run. Holds the call's source
+    /// line and its remedy, which affect no result.
+    BlockingCall(String),
     /// The run has exceeded [`RunSpec::MEMORY_BYTES_MAX`], and is about to be aborted.
     MemoryLimitReached,
     /// The process is about to end without a result.

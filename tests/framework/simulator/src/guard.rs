@@ -18,11 +18,12 @@ use protocol::{Clock, FailureKind, RunMessage};
 use tokio::runtime::Handle;
 
 use crate::{
+    blocking,
     context::Sim,
     habits,
     places::{self, BlockingCall},
     processes,
-    progress::{CpuUsage, ProgressSample, Stall, StallDetector},
+    progress::{self, CpuUsage, ProgressSample, Stall, StallDetector},
     record::report_run_once,
     recorder::{self, Recorder},
     sudden_end,
@@ -74,6 +75,7 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
     let Ok(limit) = Duration::try_from_secs_f64(sim.shared.spec.wall_limit_seconds) else {
         return Ok(());
     };
+    let is_graded = sim.shared.spec.is_graded;
     let sim = sim.clone();
     let (runtime, pipes) = (Handle::current(), OutputPipes::new()?);
     let watch = move || {
@@ -92,10 +94,11 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
         report_run_once(&sim, recorder.as_ref());
         std::process::exit(0);
     };
-    std::thread::Builder::new()
-        .name("watchdog".into())
-        .spawn(|| clock::with_real_time(watch))
-        .map(drop)
+    std::thread::Builder::new().name("watchdog".into()).spawn(|| clock::with_real_time(watch))?;
+    if !is_graded {
+        blocking::watch_this_thread(progress::stall_time(limit));
+    }
+    Ok(())
 }
 
 /// Samples the run until it finds a problem, and returns the problem. Returns `None` if the run has
@@ -121,6 +124,7 @@ fn wait_for_stall(
         look = ProgressSample {
             cpu: used.excluding_framework(),
             asleep: look.asleep + if has_slept { SAMPLE_INTERVAL } else { Duration::ZERO },
+            skipped: blocking::skipped_time(),
             now: sim.now(),
             events: recorder::event_count(),
         };
@@ -137,6 +141,7 @@ fn wait_for_stall(
         }
         if number.is_multiple_of(SAMPLES_PER_HEARTBEAT) {
             sim.run_output().send(&RunMessage::Alive);
+            blocking::report_first_call(sim);
         }
         if let Some(objection) = progress.update(look) {
             return Some(describe_stall(objection, sim, look, runtime));
@@ -190,10 +195,14 @@ fn sample_test_thread(sim: &Sim, count: usize) -> Vec<Backtrace> {
     if processes::has_server_processes() {
         return Vec::new();
     }
+    // A graded build has no source lines to search for, but a stack may still name a blocking call.
+    if sim.shared.spec.is_graded {
+        return stuck::test_thread_backtrace(1).into_iter().collect();
+    }
     let sample = |_| {
         sim.run_output().send(&RunMessage::Alive);
         std::thread::sleep(STACK_SAMPLE_INTERVAL);
-        stuck::test_thread_backtrace()
+        stuck::test_thread_backtrace(stuck::ATTEMPTS_MAX)
     };
     let start = Instant::now();
     (0..count).take_while(|_| start.elapsed() < STACK_SAMPLING_TIME_MAX).map_while(sample).collect()

@@ -45,7 +45,7 @@ impl SourceLine {
             && !PROVIDED_CRATES.iter().any(|given| self.file.starts_with(given))
     }
 
-    fn is_in_test_code(&self) -> bool {
+    pub(crate) fn is_in_test_code(&self) -> bool {
         self.file.starts_with("tests/") && !self.file.starts_with(FRAMEWORK_FOLDER)
     }
 }

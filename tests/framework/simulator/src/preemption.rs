@@ -134,7 +134,7 @@ fn find_mutex(
         while found.get().is_none() && rounds < MUTEX_SEARCH_ROUNDS_MAX && !rival.is_finished() {
             let before = calls.load(Ordering::Relaxed);
             // The other thread runs while this one sleeps, and is interrupted when it wakes up.
-            thread::sleep(Duration::from_micros(20));
+            crate::clock::with_real_time(|| thread::sleep(Duration::from_micros(20)));
             let (found, ignored) = (found.clone(), ignored.to_vec());
             let _observing = futex::install_observer(move |call| {
                 if let FutexCall::Wait { address, expected: CONTENDED } = call

@@ -10,6 +10,11 @@ const STALL_TIME_LIMIT: Duration = Duration::from_secs(10);
 /// A run that has used this much CPU time without progress is probably in an endless loop.
 const SUSPICION_TIME: Duration = Duration::from_millis(200);
 
+/// Returns after how much time without progress a run hangs, if it may use `limit` of CPU time.
+pub(crate) fn stall_time(limit: Duration) -> Duration {
+    limit.min(STALL_TIME_LIMIT)
+}
+
 /// A sample of a run's state.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ProgressSample {
@@ -18,6 +23,8 @@ pub(crate) struct ProgressSample {
     /// How long the run has been seen asleep. A run that waits for a CPU also uses no CPU time, but
     /// is not asleep.
     pub(crate) asleep: Duration,
+    /// How much time of blocking calls has been skipped since the run last made progress.
+    pub(crate) skipped: Duration,
     /// The run's own clock.
     pub(crate) now: Duration,
     /// Events so far.
@@ -76,7 +83,7 @@ pub(crate) struct StallDetector {
 impl StallDetector {
     /// Creates the tracker for a run that may use `limit` of CPU time.
     pub(crate) fn new(limit: Duration) -> Self {
-        Self { limit, stuck: limit.min(STALL_TIME_LIMIT), last: ProgressSample::default() }
+        Self { limit, stuck: stall_time(limit), last: ProgressSample::default() }
     }
 
     /// Returns whether the latest sample, `look`, suggests that the run will turn out to loop.
@@ -93,7 +100,9 @@ impl StallDetector {
         let (used, asleep) = (look.cpu - self.last.cpu, look.asleep - self.last.asleep);
         if !got_on && used >= self.stuck {
             Some(Stall::Loops)
-        } else if !got_on && asleep >= self.stuck {
+        } else if !got_on
+            && (asleep >= self.stuck || look.skipped.saturating_add(asleep) > self.stuck)
+        {
             Some(Stall::Blocks)
         } else {
             // If much CPU time has passed without progress, delay the verdict "too slow", because
@@ -113,7 +122,8 @@ mod tests {
 
     /// Creates a sample from times in seconds and a number of events.
     fn progress_sample(cpu: f64, asleep: f64, now: f64, events: u64) -> ProgressSample {
-        ProgressSample { cpu: seconds(cpu), asleep: seconds(asleep), now: seconds(now), events }
+        let (cpu, asleep, now) = (seconds(cpu), seconds(asleep), seconds(now));
+        ProgressSample { cpu, asleep, skipped: Duration::ZERO, now, events }
     }
 
     /// Returns the first problem that these samples show under a limit of 60 seconds of CPU time.

@@ -2,7 +2,7 @@
 
 use protocol::{Failure, FailureKind, RunMessage, RunRecord, RunSpec};
 
-use crate::{context::Sim, recorder::Recorder, system::dying, wire::RunOutput};
+use crate::{blocking, context::Sim, recorder::Recorder, system::dying, wire::RunOutput};
 
 /// Sends this run's record, which is its last message. Both the test's thread and the watchdog
 /// thread may call this. The first caller sends the record and the other waits until it is sent,
@@ -19,6 +19,10 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
         Some(scheduler) => scheduler.finish_run(failure),
         None => failure,
     };
+    // The report of a hang names the call itself.
+    if failure.as_ref().is_none_or(|failure| failure.kind != FailureKind::Hang) {
+        blocking::report_first_call(sim);
+    }
     let spec = &sim.shared.spec;
     sim.trace_event_sources_at_end();
     let (trace_hash, trace_events) = recorder.and_then(Recorder::finish).unzip();

@@ -282,11 +282,49 @@ mod tests {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     fn blocking_calls_time_out_on_every_thread() {
         async fn body(_: Sim) {
+            // While the solution has a thread of its own, no wait is skipped.
+            thread::spawn(thread::park);
             time_out_in_blocking_calls();
             thread::spawn(time_out_in_blocking_calls).join().expect("the calls time out");
             tokio::task::spawn_blocking(time_out_in_blocking_calls).await.expect("they time out");
         }
         assert_run_passes(case!("sim", Fixture, "TestTimeouts", body, ""));
+    }
+
+    /// Sleeps and waits for nine seconds, with progress before each call.
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    async fn block_between_ticks(rounds: u32) {
+        const TIME: Duration = Duration::from_secs(9);
+        let (_sender, receiver) = std::sync::mpsc::channel::<()>();
+        for _ in 0..rounds {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            thread::sleep(TIME);
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            assert!(receiver.recv_timeout(TIME).is_err());
+        }
+    }
+
+    /// Without other threads, waits of three minutes take no real time to speak of.
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn waits_that_change_nothing_are_skipped() {
+        async fn body(sim: Sim) {
+            block_between_ticks(10).await;
+            assert_eq!(sim.now(), Duration::from_millis(20));
+            assert!(sim.wall_seconds() < 180.0);
+        }
+        assert_run_passes(case!("sim", Fixture, "TestSkipped", body, ""));
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn skipped_time_counts_towards_a_hang() {
+        async fn body(_: Sim) {
+            block_between_ticks(1).await;
+            thread::sleep(Duration::from_secs(2));
+        }
+        let printed = output_of_run(case!("sim", Fixture, "TestHang", body, ""), run_on_new_thread);
+        assert!(printed.contains("virtual time has stopped at 0.002 s"), "{printed}");
     }
 
     /// Threads can compare their instants, and no time passes while a blocking task runs.

@@ -96,6 +96,7 @@ fn format_for_terminal(message: &RunMessage) -> String {
     match message {
         RunMessage::Begin(title) => format!("{title} ...\n"),
         RunMessage::Passed(section) => format!("{}\n", section.line),
+        RunMessage::BlockingCall(note) => format!("note: {note}\n"),
         RunMessage::Alive
         | RunMessage::Stalled
         | RunMessage::MemoryLimitReached

@@ -41,6 +41,7 @@ use self::{
 use crate::{
     cli::NextArgs,
     running::{
+        blocking_call::note_for_last_screen,
         plan::{Job, Plan, RequestError},
         replay,
         report::JobOutcome,
@@ -187,6 +188,7 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
             screen::failed_check_in_brief(&unmet).lines().for_each(print_note);
         }
     }
+    note_for_last_screen().lines().for_each(print_note);
     Ok(code)
 }
 

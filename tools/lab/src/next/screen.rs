@@ -20,7 +20,7 @@ use crate::{
         failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
         screen::rows_left,
     },
-    running::{plan::runs_programs, report::JobOutcome},
+    running::{blocking_call::note_for_last_screen, plan::runs_programs, report::JobOutcome},
 };
 
 /// The number of lines of a test's message in a brief description.
@@ -53,7 +53,7 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     };
     text +=
         &format!("\nMilestone {} {state}. Your task:\n{}\n", index + 1, wrapped(milestone.task));
-    let then = format!("then:   {}", make_next(checker, step));
+    let then = format!("{}then:   {}", note_for_last_screen(), make_next(checker, step));
     if stop.outcome == Outcome::NotBegun {
         return text + &new_task(&stop.unmet) + &then;
     }
@@ -87,6 +87,7 @@ pub(super) fn all_reached(
     text.extend(steps.iter().map(|step| earlier_step(checker, step, false)));
     text += &[reuse_note(checker), remarks(checker, |_| true), referee_note(checker, steps[0])]
         .concat();
+    text += note_for_last_screen();
     let own = kind.learners_labs();
     if steps.len() == lab.steps().count() && own.contains(&lab) {
         let last = steps[steps.len() - 1].name;

@@ -10,6 +10,7 @@
 //! | `saved_results` | saves the results for `make next` and `make progress` |
 
 pub(crate) mod attempt;
+pub(crate) mod blocking_call;
 pub(crate) mod determinism;
 pub(crate) mod extra_tests;
 pub(crate) mod hangs;

@@ -18,7 +18,7 @@ use runner::{
 use crate::{
     formats::{table::SummaryTable, warnings::Warnings},
     running::{
-        hangs,
+        blocking_call, hangs,
         plan::{Job, Plan},
         replay::can_be_shrunk,
     },
@@ -245,7 +245,7 @@ impl Totals {
 
     /// Returns those of the closing lines that follow the explanation of a failure.
     pub(crate) fn final_counts(&self) -> String {
-        let mut text = String::new();
+        let mut text = blocking_call::note_for_last_screen().to_owned();
         if self.finished_or_left_out_count() < self.planned {
             let why = if self.interrupted.is_some() {
                 "interrupted"

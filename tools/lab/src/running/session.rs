@@ -9,11 +9,12 @@ use std::{
 
 use protocol::{RunSpec, TraceMode};
 use runner::{
-    child::{self, FinishedRun, SectionEventCallback},
+    child::{self, FinishedRun, Notice, SectionEventCallback},
     suites,
 };
 
 use crate::running::{
+    blocking_call,
     hangs::HangCounts,
     plan::{Job, Plan},
     stalls::StalledRuns,
@@ -101,12 +102,14 @@ impl JobContext {
     ) -> FinishedRun {
         let suite =
             suites::suite_containing(&job.case).expect("every test in the plan belongs to a suite");
-        let Some(stalls) = &self.stalls else {
-            return child::run(suite.command().into(), spec, live).await;
+        let notify = |notice| match notice {
+            Notice::Stalled => self.stalls.iter().for_each(|stalls| stalls.add(job.index)),
+            Notice::BlockingCall(note) => blocking_call::record(note),
         };
-        let on_stall = || stalls.add(job.index);
-        let start =
-            || child::run_with_stall_callback(suite.command().into(), spec, live, &on_stall);
-        stalls.give_way(job.index, start).await
+        let start = || child::run_with_notices(suite.command().into(), spec, live, &notify);
+        match &self.stalls {
+            Some(stalls) => stalls.give_way(job.index, start).await,
+            None => start().await,
+        }
     }
 }

@@ -67,6 +67,19 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
     );
 }
 
+/// It is a note, so it fails not even a strict run.
+#[test]
+fn a_blocking_call_that_returns_is_named_before_the_totals() {
+    let text = run_lab_expecting_code(0, &["test", "TestFixtureOneSleep", "--strict"]);
+    let place = find_source_location(
+        SIMULATOR_FIXTURES_FILE,
+        "async fn sleep_that_returns",
+        "std::thread::sleep",
+    );
+    let note = text.lines().rev().nth(2).unwrap_or_default();
+    assert_contains_all(note, &[&format!("note: {place}"), "use `tokio::time::sleep"]);
+}
+
 #[test]
 fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
     let lab = LabRunner::new();

@@ -91,6 +91,11 @@ fn is_virtual() -> bool {
     HAS_STARTED.load(Relaxed) && !WANTS_REAL_TIME.get()
 }
 
+/// Returns whether this thread is neither idle nor doing the framework's work in real time.
+pub(crate) fn is_running_tasks() -> bool {
+    is_virtual() && !IS_IDLE.get()
+}
+
 /// Returns this thread's virtual time, in nanoseconds since the start of the run.
 fn nanoseconds_since_start() -> u64 {
     NOW.load(Relaxed).max(LAST_TIMEOUT.get())
@@ -134,14 +139,13 @@ pub(super) struct VirtualDeadline(Duration);
 impl VirtualDeadline {
     /// Returns `None` if this thread reads real time, or if `time` is invalid.
     pub(super) fn new(time: libc::timespec) -> Option<Self> {
-        let time = Duration::new(time.tv_sec.try_into().ok()?, time.tv_nsec.try_into().ok()?);
-        is_virtual().then_some(Self(time))
+        to_duration(time).filter(|_| is_virtual()).map(Self)
     }
 
     /// Returns for how long the call blocks in real time, or `None` for no limit. An idle runtime
     /// blocks only while a task of `spawn_blocking` runs, and no timer expires until that ends.
-    pub(super) fn timeout(self) -> Option<libc::timespec> {
-        (!IS_IDLE.get()).then(|| to_timespec(self.0.saturating_sub(read_monotonic_clock())))
+    pub(super) fn timeout(self) -> Option<Duration> {
+        (!IS_IDLE.get()).then(|| self.0.saturating_sub(read_monotonic_clock()))
     }
 
     /// Advances this thread's clocks to just after the deadline. After a timeout, callers such as
@@ -151,7 +155,12 @@ impl VirtualDeadline {
     }
 }
 
-fn to_timespec(time: Duration) -> libc::timespec {
+/// Converts a time of the C library, or returns `None` if it is negative.
+pub(super) fn to_duration(time: libc::timespec) -> Option<Duration> {
+    Some(Duration::new(time.tv_sec.try_into().ok()?, time.tv_nsec.try_into().ok()?))
+}
+
+pub(super) fn to_timespec(time: Duration) -> libc::timespec {
     libc::timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() }
 }
 

@@ -4,7 +4,7 @@
 //! it is unlocked by a thread that had to wait for it. This file defines the C function through
 //! which the standard library makes those calls. Every call still goes to the kernel, with two
 //! exceptions: a seeded thread's requests for random bytes go to `entropy`, and a deadline on the
-//! virtual clock becomes a timeout.
+//! virtual clock becomes a timeout, which `blocking` may reduce to zero.
 
 #![allow(
     unsafe_code,
@@ -128,10 +128,17 @@ mod glibc {
         ffi::{c_long, c_void},
         io, ptr,
         sync::atomic::{AtomicPtr, Ordering},
+        time::Duration,
     };
 
-    use super::{FutexCall, OBSERVER};
-    use crate::system::{clock::VirtualDeadline, entropy};
+    use super::{CONTENDED, FutexCall, OBSERVER};
+    use crate::{
+        blocking,
+        system::{
+            clock::{self, VirtualDeadline},
+            entropy,
+        },
+    };
 
     /// The type of the C library's `syscall` function.
     type SyscallFn = unsafe extern "C" fn(c_long, ...) -> c_long;
@@ -160,6 +167,9 @@ mod glibc {
             match b as i32 & libc::FUTEX_CMD_MASK {
                 libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
                     notify_observer(FutexCall::Wait { address: a, expected: c as u32 });
+                    if d == 0 && c as u32 != CONTENDED {
+                        blocking::skips_wait(None);
+                    }
                 }
                 libc::FUTEX_WAKE => notify_observer(FutexCall::Wake { address: a }),
                 _ => {}
@@ -185,6 +195,8 @@ mod glibc {
     /// The requirements of `FUTEX_WAIT` apply.
     unsafe fn wait_until(address: usize, expected: usize, deadline: VirtualDeadline) -> c_long {
         let timeout = deadline.timeout();
+        let timeout = if blocking::skips_wait(timeout) { Some(Duration::ZERO) } else { timeout };
+        let timeout = timeout.map(clock::to_timespec);
         let timeout = timeout.as_ref().map_or(ptr::null(), ptr::from_ref);
         let operation = c_long::from(libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG);
         // SAFETY: `timeout` is null or points to a local variable.

@@ -16,9 +16,14 @@ pub(super) use signal::{set_signal_handler, signal_thread};
 pub(crate) const IS_SUPPORTED: bool =
     cfg!(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")));
 
-/// Returns the backtrace of the test's thread, if this system supports capturing it.
-pub(crate) fn test_thread_backtrace() -> Option<Backtrace> {
-    signal::test_thread_backtrace()
+/// How often to interrupt the test's thread in order to catch it at a source line. Many attempts
+/// may be needed, because a loop may spend nearly all its time in the allocator.
+pub(crate) const ATTEMPTS_MAX: usize = 20_000;
+
+/// Returns the backtrace of the test's thread, if this system supports capturing it. Interrupts the
+/// thread up to `attempts` times, until the backtrace has a source line of a lab or a test.
+pub(crate) fn test_thread_backtrace(attempts: usize) -> Option<Backtrace> {
+    signal::test_thread_backtrace(attempts)
 }
 
 /// Registers the calling thread as the test's thread.
@@ -49,10 +54,6 @@ mod signal {
 
     /// The signal that interrupts the test's thread. It is one that processes ignore by default.
     const BACKTRACE_SIGNAL: c_int = libc::SIGURG;
-    /// The maximum number of times that the test's thread is interrupted, in an attempt to catch it
-    /// in this program's own code. Many attempts may be needed, because a loop may spend nearly all
-    /// its time in the allocator.
-    const ATTEMPTS_MAX: usize = 20_000;
     /// The time limit for all attempts together.
     const TIMEOUT: Duration = Duration::from_secs(3);
     /// The interval for polling whether the signal has arrived.
@@ -77,11 +78,11 @@ mod signal {
         THREAD.set(unsafe { libc::gettid() }).ok();
     }
 
-    pub(super) fn test_thread_backtrace() -> Option<Backtrace> {
+    pub(super) fn test_thread_backtrace(attempts: usize) -> Option<Backtrace> {
         let number = running_thread_or(*THREAD.get()?);
         set_signal_handler(BACKTRACE_SIGNAL, on_signal, 0)?;
         let (mut seen, start) = (None, Instant::now());
-        for _ in 0..ATTEMPTS_MAX {
+        for _ in 0..attempts {
             let arrived = ARRIVED.load(Ordering::Acquire);
             // Check again on every attempt whether the thread is asleep, because on a busy machine
             // it may be briefly awake.
@@ -176,7 +177,7 @@ mod signal {
 
 #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
 mod signal {
-    pub(super) fn test_thread_backtrace() -> Option<std::backtrace::Backtrace> {
+    pub(super) fn test_thread_backtrace(_: usize) -> Option<std::backtrace::Backtrace> {
         None
     }
 

@@ -20,6 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
     "sim" Fixture "TestFixtureTaskPanic" panic_in_task "Test (sim): a panic in a task";
     "sim" Fixture "TestFixtureDeadlock" deadlock "Test (sim): a blocking call that never returns";
     "sim" Fixture "TestFixtureSleep" blocking_sleep "Test (sim): a thread that is put to sleep";
+    "sim" Fixture "TestFixtureOneSleep" sleep_that_returns "Test (sim): a blocking call that returns";
     "sim" Fixture "TestFixtureHang" hang "Test (sim): an event that never comes";
     "sim" Fixture "TestFixtureTasks" tasks_that_wait "Test (sim): tasks that wait";
     "sim" Fixture "TestFixtureSlow" exceeds_time_limit "Test (sim): a test that takes too long";
@@ -89,6 +90,11 @@ async fn deadlock(sim: Sim) {
     let lock = Mutex::new(());
     let _first = lock.lock();
     drop(lock.lock());
+}
+
+/// Blocks the thread on which all tasks run, and passes.
+async fn sleep_that_returns(_: Sim) {
+    std::thread::sleep(std::time::Duration::from_secs(1));
 }
 
 /// Calls `std::thread::sleep`, which blocks the thread on which all tasks run.
