@@ -14,7 +14,7 @@ use tokio::{process::Command, task::spawn_blocking};
 use xtask::{
     cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
     compiler_warnings,
-    failed_build::FailedBuild,
+    failed_build::{FailedBuild, errors_since},
     freshness, grading_warnings, labs,
     recording::Recording,
 };
@@ -205,8 +205,8 @@ async fn build_and_advise(
     let lines = if messages.is_some() {
         grading_warnings::find(root, &labs::learners_labs_used_by(root, programs), &cache)
     } else {
-        let files_with_errors = compiler_warnings::files_with_errors(&workspace.build_dir, started);
-        FailedBuild { root, programs, replaced: &[], files_with_errors }.explain(&cache)
+        let errors = errors_since(&workspace.build_dir, started);
+        FailedBuild { root, programs, replaced: &[], errors }.explain(&cache)
     };
     lines.iter().for_each(|line| print_note(line));
     Ok(messages)

@@ -1,15 +1,10 @@
 //! Collects the compiler's warnings about the learner's code, so that a failure's report can repeat
-//! them after the output of the tests has pushed them off the screen. Also finds the files in which
-//! a failed build had errors.
+//! them after the output of the tests has pushed them off the screen.
 //!
 //! Cargo either prints warnings for people or reports them as JSON, but never both. So they are read
 //! from the file in which cargo keeps each crate's warnings, to print them again in the next build.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    time::SystemTime,
-};
+use std::{fs, path::Path};
 
 use crate::json::Json;
 
@@ -90,50 +85,4 @@ fn describe_diagnostic(line: &str) -> Option<(usize, String)> {
     let note = note.map(|note| format!("; {note}")).unwrap_or_default();
     let text = format!("{file}:{line}: {}{note}", diagnostic.string("message")?);
     Some((rank, text.replace(char::is_control, " ").chars().take(WARNING_CHARS_MAX).collect()))
-}
-
-/// Returns the files in which the compiler has found errors in names or types since `started`.
-/// `build_dir` is cargo's folder for intermediate files. The paths are relative to the workspace.
-pub fn files_with_errors(build_dir: &Path, started: SystemTime) -> Vec<PathBuf> {
-    // With an explicit target, the profile's folder is one level deeper.
-    let profiles = entries(build_dir).chain([build_dir.into()]).map(|it| it.join("debug"));
-    let folders = profiles.flat_map(|profile| {
-        let units = entries(&profile.join("build")).flat_map(|package| entries(&package));
-        entries(&profile.join(".fingerprint")).chain(units.map(|unit| unit.join("fingerprint")))
-    });
-    let is_new_output = |file: &PathBuf| {
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
-        (name.starts_with("output-lib-") || name.starts_with("output-bin-"))
-            && file.metadata().and_then(|it| it.modified()).is_ok_and(|time| time >= started)
-    };
-    let mut files = Vec::new();
-    for output in folders.flat_map(|folder| entries(&folder)).filter(is_new_output) {
-        files.extend(
-            fs::read_to_string(output).unwrap_or_default().lines().filter_map(file_of_error),
-        );
-    }
-    files
-}
-
-/// Returns the paths in a folder, or nothing if it cannot be read.
-fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
-}
-
-/// Returns the file that a diagnostic is about, if it is an error with a code such as `E0308`.
-///
-/// A future that is not `Send` does not count. Its signature is right, and the compiler already
-/// points to the function whose body must change.
-fn file_of_error(line: &str) -> Option<PathBuf> {
-    let diagnostic = Json::parse(line)?;
-    let has_code = diagnostic.field("code")?.string("code")?.starts_with('E');
-    let mut span = diagnostic.array("spans").iter().find(|span| span.is_true("is_primary"))?;
-    // An error inside a macro belongs to the code that calls the macro.
-    while let Some(call) = span.field("expansion").and_then(|it| it.field("span")) {
-        span = call;
-    }
-    let text = diagnostic.string("rendered")?;
-    let is_about_future = text.contains("between threads safely") && text.contains("`async`");
-    let counts = has_code && diagnostic.string("level") == Some("error") && !is_about_future;
-    span.string("file_name").filter(|_| counts).map(PathBuf::from)
 }

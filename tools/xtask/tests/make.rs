@@ -960,7 +960,8 @@ fn only_an_error_in_provided_code_is_blamed_on_the_interface() {
     for line in ["make next LAB=3", &format!("{NEW_BUILD_LAYOUT_ENV} make test-3A")] {
         let printed = workspace.run_shell_command(2, line);
         let last = printed.rsplit_once("could not compile").expect("cargo has failed").1;
-        for text in [RAFT_DIFFERS, ADAPTER, "raft/README.md#the-interface", "your own code"] {
+        for text in [RAFT_DIFFERS, ADAPTER, "raft/README.md#the-interface", "your own code", "`u8`"]
+        {
             assert!(last.contains(text), "`{text}` is missing at the end of:\n{printed}");
         }
     }
@@ -976,15 +977,45 @@ fn only_an_error_in_provided_code_is_blamed_on_the_interface() {
     }
 }
 
+/// Returns what follows cargo's output, with the lines that have been wrapped joined again.
+fn end_of_failed_build(workspace: &Workspace) -> String {
+    let printed = workspace.run_shell_command(2, "make test-2A");
+    let (_, end) = printed.rsplit_once("could not compile").expect("cargo has failed");
+    end.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 #[test]
-fn a_future_that_is_not_send_is_left_to_the_compiler() {
+fn a_failed_build_ends_with_its_first_error() {
+    let workspace = handout_with_adapter("lab = '2'");
+    for (code, error) in [
+        ("fn f() -> u8 { true }\nfn g() -> u8 { '0' }", "mismatched types: expected `u8`, found"),
+        ("fn f() { let }", "expected pattern, found `}`"),
+    ] {
+        workspace.write("raft/src/lib.rs", &format!("use std::fs;\n{code}"));
+        let end = end_of_failed_build(&workspace);
+        assert!(end.contains(&format!("first error, at raft/src/lib.rs:2: {error}")), "{end}");
+        assert!(!end.contains("lib.rs:3") && !end.contains("differs"), "{end}");
+    }
+}
+
+/// The compiler knows the value's line only if the future is used in the same crate.
+#[test]
+fn a_future_that_is_not_send_is_traced_to_its_value() {
     let workspace = handout_with_adapter("lab = '2'");
     workspace.write(ADAPTER, "fn call() -> Box<dyn Send> { Box::new(raft::call()) }\n");
     pack_original_files(&workspace, "");
-    let call = "pub async fn call() { let _held = std::rc::Rc::new(0); async {}.await; }";
-    workspace.write("raft/src/lib.rs", call);
-    let printed = workspace.run_shell_command(2, "make test-2A");
-    assert!(printed.contains("`Send`") && !printed.contains("differs"), "{printed}");
+    let call = "#[derive(Default)] pub struct Dice(std::rc::Rc<u8>);
+        pub async fn call() {
+            let _held = Dice::default();
+            async {}.await;
+        }";
+    for (more, line) in [("", 2), ("pub fn spawn() -> impl Send { call() }", 3)] {
+        workspace.write("raft/src/lib.rs", &format!("{call}{more}"));
+        let end = end_of_failed_build(&workspace);
+        let cause = format!("raft/src/lib.rs:{line} keeps a value across an `.await`");
+        assert!(end.contains(&cause) && end.contains("Dice` is not `Send`"), "{end}");
+        assert!(!end.contains("differs"), "{end}");
+    }
 }
 
 #[test]
