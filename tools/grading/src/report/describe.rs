@@ -113,6 +113,10 @@ fn shortened_run_report(
     lines_max: usize,
 ) -> String {
     let mut text = failure::format_failure_report(&test.name, failure);
+    if run.is_failed_for_time {
+        // This line says that the run made progress, but the time may have run out before it began.
+        text = text.replace(&failure::kind_line(failure), "");
+    }
     if !run.output.is_empty() {
         text += &format!("    printed:\n{}", indented(&run.output, 8));
     }

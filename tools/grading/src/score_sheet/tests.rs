@@ -97,6 +97,15 @@ fn a_policy_can_fail_what_runs_out_of_time_but_not_a_fault_of_the_machine() {
 }
 
 #[test]
+fn the_report_of_a_test_that_never_ran_claims_no_progress() {
+    let (mut sheet, folder) = sheet_for("labs = ['2A']\nlimits.out_of_time = 'failed'");
+    sheet.finish_at_time_limit("no time is left").expect("the reports can be written");
+    let report = std::fs::read_to_string(folder.path().join("official.txt")).expect("a report");
+    assert!(report.contains("--- FAIL") && report.contains("no time is left"), "{report}");
+    assert!(!report.contains("progress"), "{report}");
+}
+
+#[test]
 fn skipped_runs_never_outweigh_a_failed_one() {
     for (rule, runs, points) in [
         ("4 of 5", "ssss-", 0.0),
