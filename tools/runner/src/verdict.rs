@@ -46,7 +46,7 @@ pub(crate) struct ReceivedMessages {
     record: Option<RunRecord>,
     /// Whether a result arrived with the wrong secret, test or seed.
     forged: bool,
-    /// The number of heartbeats received from the guard thread, which enforces the time limit
+    /// The number of heartbeats received from the watchdog thread, which enforces the time limit
     /// inside the run's process.
     heartbeats: u32,
     has_stalled: bool,
@@ -73,7 +73,7 @@ impl ReceivedMessages {
         !self.has_code_started() && matches!(exit, ProcessExit::Ended(Ok(it)) if it.code() == code)
     }
 
-    /// Returns the number of heartbeats from the run's guard thread. They can be forged, because
+    /// Returns the number of heartbeats from the run's watchdog. They can be forged, because
     /// the code under test can write to any open file.
     pub(crate) fn heartbeat_count(&self) -> u32 {
         self.heartbeats

@@ -90,7 +90,8 @@ pub(super) fn check(
 struct UsedCrates {
     /// The file and line of the first path that starts with each name.
     places: HashMap<String, String>,
-    /// The first file that may use any crate.
+    /// The error of the first file that could not be scanned. Nothing is known about that file, so
+    /// every crate counts as possibly used.
     unscanned: Option<ScanError>,
 }
 

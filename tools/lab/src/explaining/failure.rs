@@ -59,7 +59,8 @@ impl Findings {
     /// Reads and diagnoses the run's trace, if it has failed and has one.
     pub(crate) fn read(outcome: &JobOutcome) -> Self {
         let failure = outcome.record.failure.as_ref();
-        // The last events of a run that has died are lost, or only look like its cause.
+        // If the run's process has died, its trace may lack the last events. A diagnosis would then
+        // blame whichever events were written last, so none is made.
         let is_needed = failure.is_some_and(|failure| {
             !is_handout_todo_panic(failure) && failure.kind != FailureKind::Died
         });

@@ -8,8 +8,9 @@ use std::{
     io::{self, ErrorKind, Read, Seek, SeekFrom},
 };
 
-/// The number of bytes that a [`LimitedReader`] may still read. It is separate from the reader,
-/// because the library owns that.
+/// The number of bytes that a [`LimitedReader`] may still read. The crates `tar` and `zip` take
+/// ownership of their reader, so we keep this counter outside it, where we can still set it before
+/// each call to them.
 #[derive(Default)]
 pub(super) struct ReadBudget {
     left: Cell<u64>,
