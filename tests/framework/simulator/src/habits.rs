@@ -77,8 +77,8 @@ pub(crate) fn describe_blocking_call(call: Option<BlockingCall>) -> &'static str
              alive in the same statement, in a caller, or across an `.await`"
         }
         Some(BlockingCall::Receive) => {
-            "waiting for a channel of `std::sync::mpsc` blocks all tasks; use `tokio::sync::mpsc` \
-             instead"
+            "`recv` and `recv_timeout` of `std::sync::mpsc` block all tasks; use \
+             `tokio::sync::mpsc` and `tokio::time::timeout` instead"
         }
         Some(BlockingCall::Condvar) => {
             "waiting for a `Condvar` blocks all tasks; use `tokio::sync::Notify` instead"

@@ -49,3 +49,21 @@ fn a_slip_is_reported_with_its_event_and_then_its_line() {
     let report = raft.assert_make_fails("test-2A SEED=1 MISTAKE=exit");
     assert!(report.contains("look at this failure first: TestInitialElection2A\n"), "{report}");
 }
+
+#[test]
+fn a_blocking_call_that_returns_gets_a_note_with_its_line() {
+    if !includes_repetitions() {
+        return;
+    }
+    let raft = Solution::patched(&["slips"]);
+    for (slip, advice) in [
+        ("receive-timeout", "`recv_timeout`"),
+        ("park-timeout", "this call blocks all tasks"),
+        ("receive-from-thread", "`recv`"),
+    ] {
+        let command = format!("test-2A TEST=TestInitialElection2A SEED=1 MISTAKE={slip}");
+        let output = raft.assert_make_passes(&command);
+        let is_note = |line: &str| line.starts_with("note: ") && line.contains("src/slips.rs:");
+        assert!(output.lines().any(|line| is_note(line) && line.contains(advice)), "{output}");
+    }
+}
