@@ -63,15 +63,18 @@ fn thread_count() -> Option<u64> {
 
 /// Records that this thread is about to wait for at most `timeout`, and returns whether the wait
 /// should time out at once. Does not return if the run would be reported as a hang by then.
-#[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "no call is observed there"))]
-pub(crate) fn skips_wait(timeout: Option<Duration>) -> bool {
+///
+/// `is_woken` returns whether the wait is already over, as after the message of a thread that has
+/// just ended.
+#[allow(dead_code, reason = "only the replacements for glibc's functions see waits")]
+pub(crate) fn skips_wait(timeout: Option<Duration>, is_woken: impl FnOnce() -> bool) -> bool {
     let Some(watch) = WATCH.get().filter(|_| clock::is_running_tasks()) else { return false };
     let is_alone = thread_count() == Some(watch.threads);
     // Without another thread or a timeout, the call either waits for the watchdog, or hangs.
     if timeout.is_some() || !is_alone {
         FIRST_CALL.get_or_init(Backtrace::force_capture);
     }
-    let Some(timeout) = timeout.filter(|_| is_alone) else { return false };
+    let Some(timeout) = timeout.filter(|_| is_alone && !is_woken()) else { return false };
     let mut skipped = lock_skipped_time();
     skipped.total = skipped.total.saturating_add(timeout);
     if skipped.total > watch.stall_time {

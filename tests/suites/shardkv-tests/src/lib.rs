@@ -1,7 +1,7 @@
 //! Lab 4B: harness, the 13 official tests, and extra tests.
 //!
 //! * [`Harness`], or `Config` in a test, has a controller and groups that join, leave, crash and settle.
-//!   The course's tests have three groups, and [`Harness::with_groups`] takes any other number.
+//!   The course's tests have three groups, and [`Settings::with_groups`] takes any other number.
 //! * [`Script`] replaces the controller with a list of configurations.
 //! * [`Client`] is a clerk, and [`ExpectedValues`] holds the expected values of a test's keys.
 //!   [`AppenderSettings`] and [`RandomOpClients`] run background clients while shards move.

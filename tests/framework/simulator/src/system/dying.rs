@@ -48,8 +48,14 @@ pub(crate) fn release() {
 fn hold_this_thread() {
     IS_THREAD_HELD.store(true, Ordering::Release);
     for _ in (0..POLLS_MAX).take_while(|_| IS_ARMED.load(Ordering::Acquire)) {
-        sleep(POLL_INTERVAL);
+        pause();
     }
+}
+
+/// Sleeps between two polls. In real time, a sleep is not taken for a blocking call of the solution.
+#[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "no thread is held there"))]
+fn pause() {
+    super::clock::with_real_time(|| sleep(POLL_INTERVAL));
 }
 
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
@@ -63,10 +69,9 @@ mod handlers {
             Mutex, OnceLock,
             atomic::{AtomicBool, AtomicI32, AtomicPtr, Ordering},
         },
-        thread::sleep,
     };
 
-    use super::{FinalStack, IS_ARMED, POLL_INTERVAL, POLLS_MAX, hold_this_thread, is_thread_held};
+    use super::{FinalStack, IS_ARMED, POLLS_MAX, hold_this_thread, is_thread_held, pause};
     use crate::system::{
         memory,
         stuck::{set_signal_handler, signal_thread},
@@ -104,7 +109,7 @@ mod handlers {
             signal_thread(thread, libc::SIGABRT);
             // Only the first thread to enter the signal handler gets a backtrace. So signal the
             // other threads only after the one with the most memory has entered it.
-            (0..POLLS_MAX).take_while(|_| !is_thread_held()).for_each(|_| sleep(POLL_INTERVAL));
+            (0..POLLS_MAX).take_while(|_| !is_thread_held()).for_each(|_| pause());
         }
     }
 

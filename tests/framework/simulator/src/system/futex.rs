@@ -127,7 +127,7 @@ mod glibc {
     use std::{
         ffi::{c_long, c_void},
         io, ptr,
-        sync::atomic::{AtomicPtr, Ordering},
+        sync::atomic::{AtomicPtr, AtomicU32, Ordering},
         time::Duration,
     };
 
@@ -168,7 +168,7 @@ mod glibc {
                 libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
                     notify_observer(FutexCall::Wait { address: a, expected: c as u32 });
                     if d == 0 && c as u32 != CONTENDED {
-                        blocking::skips_wait(None);
+                        blocking::skips_wait(None, || false);
                     }
                 }
                 libc::FUTEX_WAKE => notify_observer(FutexCall::Wake { address: a }),
@@ -195,7 +195,11 @@ mod glibc {
     /// The requirements of `FUTEX_WAIT` apply.
     unsafe fn wait_until(address: usize, expected: usize, deadline: VirtualDeadline) -> c_long {
         let timeout = deadline.timeout();
-        let timeout = if blocking::skips_wait(timeout) { Some(Duration::ZERO) } else { timeout };
+        // SAFETY: the caller waits for an `AtomicU32` at this address.
+        let word = unsafe { &*ptr::with_exposed_provenance::<AtomicU32>(address) };
+        let is_woken = || word.load(Ordering::Acquire) != expected as u32;
+        let is_skipped = blocking::skips_wait(timeout, is_woken);
+        let timeout = if is_skipped { Some(Duration::ZERO) } else { timeout };
         let timeout = timeout.map(clock::to_timespec);
         let timeout = timeout.as_ref().map_or(ptr::null(), ptr::from_ref);
         let operation = c_long::from(libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG);

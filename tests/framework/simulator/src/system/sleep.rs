@@ -64,7 +64,7 @@ mod glibc {
     ) -> c_int {
         // SAFETY: the caller guarantees that the pointer is null or valid.
         let duration = unsafe { time.as_ref() }.and_then(|time| clock::to_duration(*time));
-        if flags == 0 && duration.is_some() && blocking::skips_wait(duration) {
+        if flags == 0 && duration.is_some() && blocking::skips_wait(duration, || false) {
             return 0;
         }
         // SAFETY: the arguments are passed on unchanged.
