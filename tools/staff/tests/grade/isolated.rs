@@ -240,6 +240,8 @@ fn a_server_cannot_access_anything_outside_its_process() {
     assert_eq!(survey["points"], points(&grade));
     for test in others {
         assert_eq!(test["runs"][0]["failure"]["kind"], "died", "{test:#}");
+        let message = test["runs"][0]["failure"]["message"].as_str().expect("it has failed");
+        assert_eq!(message.contains("too much memory"), test["part"] == "2B", "{test:#}");
     }
 }
 
