@@ -369,7 +369,7 @@ causes! {
         "the call's entry is committed, but the call on {server} still waits",
         "Either Raft does not deliver the entry, or the task that applies entries has stopped, or \
          nothing wakes the call when its entry is applied or covered by a snapshot.";
-    apply_channel_not_read(server), Waiting =>
+    apply_channel_not_read(server), Waiting | Other =>
         "nobody reads the apply channel of {server}, because its receiver has been dropped",
         "The task that applies entries must be spawned, and must keep receiving until the server \
          is killed.";

@@ -100,7 +100,8 @@ impl Diagnosis {
 }
 
 /// Diagnoses the failure of a run. Returns `None` unless it is a wrong result, a call that hangs,
-/// or storage that has grown too large. A test that states the cause itself needs no diagnosis.
+/// storage that has grown too large, or an apply channel that nobody reads. A test that states the
+/// cause itself needs no diagnosis.
 pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     let TracedFailure { symptom, is_after_warning, at, .. } = TracedFailure::find(trace)?;
     if matches!(symptom, Symptom::Explained | Symptom::Panic) {
@@ -125,8 +126,11 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
             evidence.diagnose_last_reads(symptom).or_else(|| evidence.diagnose_hang())
         }
         _ => evidence.diagnose_last_reads(symptom),
-    }?;
-    let diagnosis = evidence.blame_unread_channel(&diagnosis).unwrap_or(diagnosis);
+    };
+    let diagnosis = match diagnosis {
+        Some(found) => evidence.blame_unread_channel(&found).unwrap_or(found),
+        None => evidence.diagnose_unread_channel(symptom)?,
+    };
     // A warning about Raft explains the failure better, so no cause is named after one.
     Some(if is_after_warning {
         Diagnosis { cause: None, cause_id: None, ..diagnosis }
@@ -136,6 +140,19 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
 }
 
 impl Evidence<'_> {
+    /// Diagnoses a failure that no call explains, such as a server that falls behind, if nobody
+    /// reads the apply channel of a running server.
+    fn diagnose_unread_channel(&self, symptom: Symptom) -> Option<Diagnosis> {
+        if !matches!(symptom, Symptom::Waiting | Symptom::Other) {
+            return None;
+        }
+        self.trace.servers().into_iter().find_map(|server| {
+            let summary = format!("{} has stopped applying entries", server_name(&server));
+            let findings = Findings { blocked: vec![server], ..Findings::default() };
+            self.blame_unread_channel(&Diagnosis::new(summary, findings, None))
+        })
+    }
+
     /// Returns a more precise diagnosis if a call waits for a server whose apply channel nobody
     /// reads. Such a server can never answer, whatever else its messages show.
     fn blame_unread_channel(&self, diagnosis: &Diagnosis) -> Option<Diagnosis> {

@@ -86,7 +86,7 @@ fn stuck_handlers() -> Runs {
     ]
 }
 
-/// The entry of the call on server 0 is committed in the first two runs.
+/// Server 0 has sent the entry of a call, and nobody reads the apply channel of some server.
 fn unread_channels() -> Runs {
     let run = |unread: &str, is_committed| {
         let mut run = lab_3_run();
@@ -96,13 +96,15 @@ fn unread_channels() -> Runs {
             "topic": "APPLY", "event": "unread", "server": unread, "index": 2,
             "file": "kvraft/src/lib.rs", "line": 7,
         }));
-        run.wait().fail(Symptom::Waiting)
+        run.wait().clone()
     };
     vec![
-        ("apply_channel_not_read", run("0", true)),
+        ("apply_channel_not_read", run("0", true).fail(Symptom::Waiting)),
         // The call does not wait for this server.
-        ("result_not_delivered", run("1", true)),
-        (NO_CAUSE, run("1", false)),
+        ("result_not_delivered", run("1", true).fail(Symptom::Waiting)),
+        (NO_CAUSE, run("1", false).fail(Symptom::Waiting)),
+        ("apply_channel_not_read", run("1", true).fail(Symptom::Other)),
+        (NO_CAUSE, run("1", true).start("1").fail(Symptom::Other)),
     ]
 }
 
