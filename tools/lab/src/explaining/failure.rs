@@ -95,8 +95,8 @@ pub(crate) struct Report {
     undiagnosed_trace: Option<Trace>,
     /// The file with the full report.
     pub(crate) file: Option<PathBuf>,
-    /// The lines about the trace's file.
-    trace_lines: String,
+    /// The line that names the trace's file.
+    trace_line: String,
     /// The command that shows the whole timeline, if the run has one.
     pub(crate) timeline_command: Option<String>,
     /// The line with the command that replays the run.
@@ -128,7 +128,7 @@ impl Report {
         let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
         let mut report = Report {
             heading: heading_and_short_message(job, outcome).0,
-            trace_lines: events.unwrap_or_default(),
+            trace_line: events.unwrap_or_default(),
             replay: format!("    {}\n", replay_line(job, outcome)),
             ..Report::default()
         };
@@ -172,12 +172,14 @@ impl Report {
             let details = trace.as_ref().map_or_else(String::new, last_events::full_report_details);
             let tasks = task_lines::tasks_missing_from_places(&outcome.record, failure);
             let mut full = [whole, tasks, notes, diagnosed, details].concat()
-                + &report.trace_lines
+                + &report.trace_line
                 + &report.replay;
             full.extend(commands.iter().map(|(name, line)| format!("    {name}: {line}\n")));
             report.file = save_full_report(job, &full);
         }
-        report.trace_lines.extend(readable.and_then(|file| time_line_advice(job, file)));
+        if let Some(advice) = readable.and_then(|file| time_line_advice(job, file)) {
+            report.trace_line = advice;
+        }
         Report {
             explanation,
             timeline_command: timeline_command(job, outcome).filter(|_| last_events.is_some()),
@@ -200,7 +202,7 @@ impl Report {
     /// after it.
     pub(crate) fn screen_without_heading(&self, following: &str) -> String {
         let next = self.next.as_deref().unwrap_or_default();
-        let ending = self.file_line() + &self.trace_lines + &self.replay + next;
+        let ending = self.file_line() + &self.trace_line + &self.replay + next;
         self.explanation(rows_left(&[&self.heading, &ending, following])) + &ending
     }
 

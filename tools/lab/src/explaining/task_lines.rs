@@ -58,7 +58,9 @@ pub(crate) fn add_tasks(
     let Some(failure) = &record.failure else { return };
     let stuck = diagnosis.map_or(&[][..], |found| &found.blocked);
     let (mut involved, mut others) = partition_tasks(&record.tasks, stuck);
-    let is_in_question = diagnosis.map_or(has_stalled(failure), Diagnosis::may_be_due_to_raft);
+    let has_lock = is_stuck_on_lock(record, diagnosis);
+    let is_in_question =
+        !has_lock && diagnosis.map_or(has_stalled(failure), Diagnosis::may_be_due_to_raft);
     for list in [&mut involved, &mut others] {
         thin_out_earlier_labs(list, lab_of_part(&record.part), is_in_question);
     }
@@ -74,8 +76,9 @@ pub(crate) fn add_tasks(
     if let Some((file, line)) = diagnosis.and_then(|found| found.last_use_of_channel.clone()) {
         explanation.add(Part::InvolvedTasks, &describe_last_use_of_channel(file, line));
     }
-    let has_lock = is_stuck_on_lock(record, diagnosis);
-    for (part, lines) in [(Part::InvolvedTasks, involved), (Part::OtherTasks, others)] {
+    // After a diagnosis without a cause, these lines are a better lead than its evidence.
+    let of_others = if diagnosis.is_some() { Part::InvolvedTasks } else { Part::OtherTasks };
+    for (part, lines) in [(Part::InvolvedTasks, involved), (of_others, others)] {
         for tasks in lines {
             let is_first = has_lock && tasks.state == TaskState::Blocked;
             let part = if is_first { Part::LockedTasks } else { part };
