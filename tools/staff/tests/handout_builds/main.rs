@@ -145,6 +145,14 @@ fn check_all_targets(workspace: &Workspace) {
         workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
         let lab = scope.students_labs().last().expect("a handout has a lab");
         warnings::check_warnings_about_mistakes(workspace, lab);
+        // The suites of these labs call a solution through traits that have its methods' names.
+        if lab == Lab::SHARDKV {
+            let siblings =
+                [Lab::KVRAFT, Lab::SHARDKV].into_iter().filter(|_| includes_repetitions());
+            for lab in siblings.chain([Lab::SHARDCTRLER]) {
+                warnings::check_error_about_missing_method(workspace, lab);
+            }
+        }
     }
 }
 

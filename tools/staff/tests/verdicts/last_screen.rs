@@ -40,6 +40,15 @@ fn a_task_of_the_controller_is_not_called_the_test() {
 }
 
 #[test]
+fn an_applying_task_that_ends_is_shown_instead_of_the_tasks_of_raft() {
+    let report = Solution::with_mistakes("kv-applier-ends")
+        .assert_make_fails("test-3A TEST=TestPutReachesLog3A SEED=1");
+    let last_use = "`while let Some(message) = receiver.recv().await {`";
+    assert_contains_all(&report, &["cause: nobody reads the apply channel of server ", last_use]);
+    assert!(!report.contains("classic-raft/src/"), "{report}");
+}
+
+#[test]
 fn the_failure_in_the_readme_and_in_the_page_on_debugging_is_real() {
     let raft = Solution::with_mistakes("votes-count-in-their-term");
     let trace = "target/vote-of-old-term.jsonl";
