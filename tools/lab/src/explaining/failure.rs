@@ -278,9 +278,12 @@ fn explain_failure(
     let tasks = record.tasks.iter().map(|tasks| &tasks.sentence);
     let elsewhere: Vec<&String> = tasks.chain(&record.unchecked).collect();
     let has_stack = failure.kind == FailureKind::Panic || replay::is_cut_short(failure);
-    explanation.add(Part::Stack, &task_lines::quote_panicking_line(record, failure));
-    let part = if has_stack { Part::Stack } else { Part::Places };
+    let quote = task_lines::quote_panicking_line(record, failure);
+    explanation.add(Part::Stack, &quote);
     for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
+        // Once the solution's own line is shown, a remark on the panic matters more than a caller.
+        let is_minor = !quote.is_empty() && place.starts_with("called from ");
+        let part = if has_stack && !is_minor { Part::Stack } else { Part::Places };
         explanation.add(part, &indented(place, 4));
     }
     // A diagnosis or a stated cause is more precise than the servers' states. In real time there

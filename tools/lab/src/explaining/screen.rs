@@ -1,5 +1,6 @@
 //! Fits the explanation of a failure into the rows that are left of a terminal of 80 × 24.
 
+use protocol::shell::variables_for_make_command;
 use runner::output::TERMINAL_COLUMNS;
 
 /// The rows that are visible above the shell's prompt, without the row in which `make` reports the
@@ -12,8 +13,13 @@ pub(crate) fn rows_of(text: &str) -> usize {
 }
 
 /// Returns how many rows are left for an explanation if these texts must be visible with it.
+///
+/// The variables that replace crates do not count if they are longer than a row. Every command
+/// repeats them, so they would otherwise leave no room for the explanation itself.
 pub(crate) fn rows_left(texts: &[&str]) -> usize {
-    SCREEN_ROWS.saturating_sub(texts.iter().map(|text| rows_of(text)).sum())
+    let variables = variables_for_make_command();
+    let ignored = if rows_of(&variables) > 1 { &*variables } else { "" };
+    SCREEN_ROWS.saturating_sub(texts.iter().map(|text| rows_of(&text.replace(ignored, ""))).sum())
 }
 
 /// A part of an explanation. The parts are printed in this order.
@@ -29,7 +35,8 @@ pub(crate) enum Part {
     Kind,
     /// The step of the test that was in progress.
     Step,
-    /// The sender of a storm of messages, and habits that do not work in a run.
+    /// The sender of a storm of messages, habits that do not work in a run, and the callers of a
+    /// line of the solution that has panicked.
     Places,
     /// The state of each server or process.
     Servers,
