@@ -1,7 +1,7 @@
 //! The checks of the rules for workers that are slow, hang or crash. They apply to any design, and
 //! bring about the races that the official tests reach only by chance.
 
-use std::{fs::File, time::Duration};
+use std::{fs::File, os::unix::fs::MetadataExt, path::PathBuf, time::Duration};
 
 use simulator::{Case, Sim, cases};
 
@@ -341,7 +341,7 @@ fn check_not_rewritten(job: &SmallJob, files: FinishedFiles) {
 
 /// Goal: two workers of one map task never write to the same temporary file.
 /// Method: both are paused in that task. One finishes, and the test puts empty files at the names
-/// that it has renamed, as if it were still writing. The other must not write to those files.
+/// that it has renamed, as if it were still writing. The other must not use those files.
 /// Error: the temporary name is a constant, or depends only on the task.
 async fn temporary_map_file(sim: Sim) {
     share_task(&sim, "temporary map file", Map).await;
@@ -349,7 +349,7 @@ async fn temporary_map_file(sim: Sim) {
 
 /// Goal: two workers of one reduce task never write to the same temporary file.
 /// Method: both are paused in that task. One finishes, and the test puts an empty file at the name
-/// that it has renamed, as if it were still writing. The other must not write to that file.
+/// that it has renamed, as if it were still writing. The other must not use that file.
 /// Error: the temporary name is a constant, or depends only on the task.
 async fn temporary_reduce_file(sim: Sim) {
     share_task(&sim, "temporary reduce file", Reduce).await;
@@ -380,13 +380,19 @@ async fn share_task(sim: &Sim, name: &'static str, function: Function) {
     job.resume(first);
     job.wait_until_idle().await;
     let _judging = sim.judge_rule();
-    let is_written = |file: &File| file.metadata().is_ok_and(|metadata| metadata.len() > 0);
-    if let Some((path, _)) = unfinished.iter().find(|(_, file)| is_written(file)) {
+    let used = |(path, file): &(&PathBuf, File)| {
+        let metadata = file.metadata().ok()?;
+        // A worker that opened the file before the test replaced it can only rename the test's.
+        let is_renamed = metadata.nlink() > 0 && !path.exists();
+        let verb = (metadata.len() > 0).then_some("wrote to").or(is_renamed.then_some("renamed"));
+        verb.map(|verb| ((*path).clone(), verb))
+    };
+    if let Some((path, verb)) = unfinished.iter().find_map(used) {
         job.retell(format!("Workers 1 and 2 had the same {function} task."));
         job.fail(format!(
             "Worker 2 used the temporary file `{}`. The test put a file there again, as if worker \
-             2 were still writing, and worker 1 wrote to it.",
-            path.strip_prefix(&folder).unwrap_or(path).display()
+             2 were still writing, and worker 1 {verb} it.",
+            path.strip_prefix(&folder).unwrap_or(&path).display()
         ));
     }
     job.pass();
