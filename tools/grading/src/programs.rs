@@ -108,14 +108,12 @@ impl Grader {
                 sheet.abort_grading(&need.describe_shortage(&output, &self.cache))
             }
             BuildError::Machine(problem) => sheet.abort_grading(&problem),
+            // If `build_seconds` has stopped the build, the tests stay ungraded.
             BuildError::TimedOut(limit)
-                if sheet.fails_out_of_time && limit == self.total_limit && !is_first_build =>
+                if sheet.fails_out_of_time && limit < self.build_limit && !is_first_build =>
             {
-                let errors =
-                    format!("the build used up the time limit of {} s", limit.as_secs_f64());
-                sheet.add_possible_machine_fault("the build failed", "it ran out of time");
-                sheet.grade.build = BuildOutcome::Failed(errors);
-                sheet.finish()
+                sheet.add_possible_machine_fault("the build did not finish", "it ran out of time");
+                self.finish_at_time_limit(sheet)
             }
             BuildError::TimedOut(limit) => sheet.abort_grading(&format!(
                 "the build did not finish within {} s\n\

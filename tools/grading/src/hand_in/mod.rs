@@ -225,7 +225,9 @@ fn scope_and_crates(
     let kind = WorkspaceKind::of(workspace);
     let in_workspace = |name: &String| kind.pattern_for(name).unwrap_or_else(|| name.clone());
     let names: Vec<String> = options.lab.iter().map(in_workspace).collect();
-    let (source, own) = (PolicySource::read(policy, None)?, Vec::from_iter(submission.main_lab()));
+    // Bad hidden seeds are a usage error too, which must be found before any result is removed.
+    let source = PolicySource::read(policy, crate::hidden_seeds_from_env()?)?;
+    let own = Vec::from_iter(submission.main_lab());
     let (scope, crates) = match policy {
         Some(_) => {
             source.plan(&suites::cases(), &names, &own).map(|one| (one.scope, one.crates))?

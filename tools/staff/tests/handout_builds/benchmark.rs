@@ -40,7 +40,7 @@ pub(super) fn check_task_for_benchmark() {
     assert!(correct.contains(START_OF_MAKE), "update START_OF_MAKE");
     let endless = format!("{START_OF_MAKE}while std::hint::black_box(true) {{}}\n");
     write(&library, &correct.replace(START_OF_MAKE, &endless));
-    write(&task.folder.join("policy.toml"), &policy.replace("= 480", "= 25"));
+    write(&task.folder.join("policy.toml"), &policy.replace("= 450", "= 25"));
     assert_eq!(task.score("endless"), Ok(0.0));
 
     // Permissions do not stop root, so `grade::faults` tries those as another user.
