@@ -2,11 +2,8 @@
 //! disconnections.
 
 use raft_suite::{Config, ELECTION_TIMEOUT, Settings, Submitters, Value};
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
     "2B" Extra "TestMine2B" mine_2b "Test (2B): a deposed leader's commands are never delivered";

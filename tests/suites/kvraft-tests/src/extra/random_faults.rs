@@ -7,11 +7,8 @@ use std::{
 };
 
 use labrpc::Faults;
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::harness::{Config, Settings, text_to_append};

@@ -13,10 +13,8 @@ use std::{
 use clients::OperationLog;
 use labrpc::Latency;
 use protocol::{Clock, FailureKind};
-use simulator::{
-    Reliability::{Reliable, Unreliable},
-    Sim, Symptom,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Sim, Symptom};
 use tokio::{task::JoinHandle, time::Instant};
 
 use crate::harness::{Config, Harness, Settings, Solution, check_appends, text_to_append};

@@ -4,11 +4,8 @@
 
 use std::time::Duration;
 
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, Symptom, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, Symptom, cases};
 
 use super::generic::{ELECTION_TIMEOUT, GenericTest, generic, run_speed_test};
 use crate::harness::{Config, Settings, check_appends, text_to_append};

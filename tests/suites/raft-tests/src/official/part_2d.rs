@@ -2,11 +2,8 @@
 //!
 //! Ports the tests of this part from `src/raft/test_test.go` of Spring 2022.
 
-use simulator::{
-    Case,
-    Reliability::{self, Reliable, Unreliable},
-    Sim, cases,
-};
+use simulator::Reliability::{self, Reliable, Unreliable};
+use simulator::{Case, Sim, cases};
 
 use crate::harness::{Config, Settings, Value};
 

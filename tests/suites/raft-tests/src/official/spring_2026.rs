@@ -3,11 +3,8 @@
 //! Ports `src/raft1/raft_test.go`. Tests with the same steps as in 2022 are imported under their
 //! new names. The six that are new or differ are defined here.
 
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, cases};
 
 use super::{
     part_2a::{

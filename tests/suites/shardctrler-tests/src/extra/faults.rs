@@ -11,11 +11,8 @@ use std::{
 
 use futures::future::join_all;
 use rand::RngExt;
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, cases};
 
 use crate::{
     common::Gid,

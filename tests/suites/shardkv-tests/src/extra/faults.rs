@@ -5,11 +5,8 @@ use std::time::Duration;
 use linearizability::AnnotationKind;
 use shardctrler_tests::common::N_SHARDS;
 use shardctrler_tests::common::NEWEST;
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{

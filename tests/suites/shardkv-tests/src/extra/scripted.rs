@@ -3,11 +3,8 @@
 
 use std::{env, time::Duration};
 
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
 use crate::harness::{AppenderSettings, Config, ExpectedValues, ScriptedController, Settings};

@@ -5,11 +5,8 @@
 use std::time::Duration;
 
 use shardctrler_tests::common::{Config as Configuration, Gid, N_SHARDS};
-use simulator::{
-    Case,
-    Reliability::{Reliable, Unreliable},
-    Sim, Symptom, cases,
-};
+use simulator::Reliability::{Reliable, Unreliable};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
