@@ -183,12 +183,14 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
         code = FAILED;
         if explains {
             trace_failure(&mut unmet).await?;
-            print_line(screen::failed_check(checker, &unmet, "").trim_end())?;
+            print_line(screen::failed_check(checker, &unmet, note_for_last_screen()).trim_end())?;
         } else {
             screen::failed_check_in_brief(&unmet).lines().for_each(print_note);
         }
     }
-    note_for_last_screen().lines().for_each(print_note);
+    if !explains || code == PASSED {
+        note_for_last_screen().lines().for_each(print_note);
+    }
     Ok(code)
 }
 
