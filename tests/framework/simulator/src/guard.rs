@@ -190,7 +190,7 @@ fn sleep_and_watch(sim: &Sim, recorder: Option<&Recorder>, time: Duration) {
 }
 
 /// Returns `count` samples of the stack of the test's thread, or fewer if it cannot be captured.
-fn sample_test_thread(sim: &Sim, count: usize) -> Vec<Backtrace> {
+pub(crate) fn sample_test_thread(sim: &Sim, count: usize) -> Vec<Backtrace> {
     // The stack would show only how the framework waits for a server's process.
     if processes::has_server_processes() {
         return Vec::new();

@@ -327,6 +327,21 @@ mod tests {
         assert!(printed.contains("virtual time has stopped at 0.002 s"), "{printed}");
     }
 
+    /// As in a graded build, the stack of this test has no line of a lab or a suite.
+    #[test]
+    fn a_graded_run_does_not_search_for_a_source_line() {
+        async fn body(sim: Sim) {
+            let sample = move || clock::with_real_time(|| guard::sample_test_thread(&sim, 2).len());
+            let samples = thread::spawn(sample).join().expect("sampling does not panic");
+            assert!(samples <= 1, "{samples} samples were taken");
+        }
+        let case = case!("sim", Fixture, "TestGraded", body, "");
+        let printed = output_of_run(case, |case, spec, wire| {
+            run_on_new_thread(case, RunSpec { is_graded: true, ..spec }, wire);
+        });
+        assert!(printed.contains("passed (seed 1, "), "{printed}");
+    }
+
     /// Threads can compare their instants, and no time passes while a blocking task runs.
     #[test]
     fn all_threads_read_the_same_clock() {
