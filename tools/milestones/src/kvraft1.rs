@@ -134,6 +134,13 @@ pub(crate) const SERVICE: &[Milestone] = &[
                 tests: &["TestPutRules4B"],
             },
             Rule {
+                id: "kvraft1-rejection-certain",
+                purpose: Purpose::CourseTests,
+                statement: "If the leader rejects the first attempt of a Put, the clerk returns \
+                            `Error::Version`.",
+                tests: &["TestCertainRejection4B"],
+            },
+            Rule {
                 id: "kvraft1-put-is-atomic",
                 purpose: Purpose::Safety,
                 statement: "Of two concurrent Puts with the same version, only one succeeds.",

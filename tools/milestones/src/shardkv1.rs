@@ -30,6 +30,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 tests: &["TestPutRules5A"],
             },
             Rule {
+                id: "shardkv1-rejection-certain",
+                purpose: Purpose::CourseTests,
+                statement: "If the leader rejects the first attempt of a Put, the clerk returns \
+                            `Error::Version`.",
+                tests: &["TestCertainRejection5A"],
+            },
+            Rule {
                 id: "shardkv1-next-leader-found",
                 purpose: Purpose::Progress,
                 statement: "The clerk finds a group's next leader after a crash.",

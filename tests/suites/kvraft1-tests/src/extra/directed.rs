@@ -260,7 +260,7 @@ async fn check_restored_value(
 /// A Put takes effect only with the present version of its key, or with version 0 for a new key.
 async fn put_rules_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
-    service.group.check_put_rules(&mut service.create_client()).await;
+    service.create_client().check_put_rules().await;
     service.tester.end_section();
 }
 

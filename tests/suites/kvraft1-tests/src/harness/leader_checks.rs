@@ -17,17 +17,16 @@ impl<S: Server> Group<S> {
         self.cluster.route_to_leader(&client.endpoint_names(&self.names())).await;
     }
 
-    /// Judges each row of Lab 2's table of answers. A clerk that has looked for the leader may
-    /// return `ErrMaybe` instead of `ErrVersion`, so a last Put is led straight to the leader.
-    pub async fn check_put_rules(&self, client: &mut Client<impl KvClerk>) {
-        client.check_put_rules().await;
+    /// Checks that a Put returns `ErrVersion` if the leader rejects its only request. A clerk that
+    /// has looked for the leader may return `ErrMaybe`, so the Put is led straight to the leader.
+    pub async fn check_certain_rejection(&self, client: &mut Client<impl KvClerk>) {
         let Group { cluster, tester, .. } = self;
-        let (leader, endpoints) =
-            (wait_for_leader(tester.sim(), self).await, client.endpoints.clone());
+        tester.expect_return("a Put for a new key", client.put("k", "first", 0)).await.ok();
+        let (sim, endpoints) = (tester.sim(), client.endpoints.clone());
+        let leader = wait_for_leader(sim, self).await;
         let (term, calls) =
             (cluster.current_term_of(leader), endpoints.watch_calls_to(&self.names()));
-        // That check has left the key with version 2.
-        let put = tester.expect_return("a Put", client.put("rules", "late", 1));
+        let put = tester.expect_return("a Put with a wrong version", client.put("k", "wrong", 7));
         let result = tokio::select! {
             biased;
             () = self.route_to_leader(&endpoints) => unreachable!("the routing never ends"),
@@ -36,12 +35,20 @@ impl<S: Server> Group<S> {
         let is_certain = calls.request_count() == 1
             && calls.are_all_calls_answered()
             && cluster.current_term_of(leader) == term;
-        let _judging = tester.sim().judge_rule();
-        tester.sim().check_with_symptom(
+        if result == Err(Error::Maybe) && !is_certain {
+            sim.skip("the clerk could not be sure of its Put, although no message was lost");
+        }
+        sim.check_with_symptom(
             Symptom::WrongResult,
-            !is_certain || result != Err(Error::Maybe),
-            "The key had version 2. The clerk sent a Put with version 1 only once, and the leader \
-             answered it. That Put returned ErrMaybe instead of ErrVersion.",
+            matches!(result, Err(Error::Version | Error::Maybe)),
+            format_args!("After a Put created a key, one with version 7 returned {result:?}."),
+        );
+        let _judging = sim.judge_rule();
+        sim.check_with_symptom(
+            Symptom::WrongResult,
+            result == Err(Error::Version),
+            "The clerk sent a Put with a wrong version only once, and the leader answered it. That \
+             Put returned ErrMaybe instead of ErrVersion.",
         );
     }
 

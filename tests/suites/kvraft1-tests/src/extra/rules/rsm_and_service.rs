@@ -30,6 +30,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Extra "TestInstalledSnapshot4C" installed_snapshot_4c "Test: a server restores the leader's snapshot (4C)";
     "rsm1" Extra "TestStoredSnapshot4C" stored_snapshot_4c "Test: servers restore their own snapshots (4C)";
     "kvraft1" Extra "TestLeaderSearch4B" leader_search_4b "Test: a clerk finds the first leader (4B)";
+    "kvraft1" Extra "TestCertainRejection4B" certain_rejection_4b "Test: the leader rejects the first attempt of a Put (4B)";
     "kvraft1" Extra "TestRacingPuts4B" racing_puts_4b "Test: two Puts with one version arrive together (4B)";
     "kvraft1" Extra "TestCrashedLeader4B" crashed_leader_4b "Test: a clerk finds the next leader (4B)";
     "kvraft1" Extra "TestReportedLeader4B" reported_leader_4b "Test: a clerk reports the leader (4B)";
@@ -409,6 +410,13 @@ async fn check_calls_to_leader(KvCluster { tester, group }: &KvCluster) {
 async fn racing_puts_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
     service.create_client().check_racing_puts(&mut service.create_client()).await;
+    service.tester.end_section();
+}
+
+/// A Put with a wrong version reaches the leader at once, so the clerk must return `ErrVersion`.
+async fn certain_rejection_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    service.group.check_certain_rejection(&mut service.create_client()).await;
     service.tester.end_section();
 }
 

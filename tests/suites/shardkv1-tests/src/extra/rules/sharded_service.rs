@@ -19,6 +19,7 @@ use crate::{
 pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestSharedConfiguration5A" shared_configuration_5a "Test (5A): another controller reads the first configuration";
     "shardkv1" Extra "TestPutRules5A" put_rules_5a "Test (5A): Puts with old, current and future versions";
+    "shardkv1" Extra "TestCertainRejection5A" certain_rejection_5a "Test (5A): the leader rejects the first attempt of a Put";
     "shardkv1" Extra "TestCrashedLeader5A" crashed_leader_5a "Test (5A): a clerk finds a group's next leader";
     "shardkv1" Extra "TestReportedLeader5A" reported_leader_5a "Test (5A): a clerk reports a group's leader";
     "shardkv1" Extra "TestDeposedLeaderPut5A" deposed_leader_put_5a "Test (5A): a leader is deposed during a Put";
@@ -51,7 +52,14 @@ async fn shared_configuration_5a(sim: Sim) {
 /// A single group and its clerk follow the rules of Lab 2 when no message is lost.
 async fn put_rules_5a(sim: Sim) {
     let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
-    harness.group(1).check_put_rules(&mut harness.make_client()).await;
+    harness.make_client().check_put_rules().await;
+    harness.tester.end_section();
+}
+
+/// A Put with a wrong version reaches the leader at once, so the clerk must return `ErrVersion`.
+async fn certain_rejection_5a(sim: Sim) {
+    let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
+    harness.group(1).check_certain_rejection(&mut harness.make_client()).await;
     harness.tester.end_section();
 }
 
