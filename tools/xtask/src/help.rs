@@ -9,7 +9,7 @@ use course::{Edition, Lab};
 use xtask::{
     labs,
     targets::{self, MAINTAINERS_HEADING, Target},
-    text::wrap,
+    text::{TERMINAL_COLUMNS, wrap},
     workspace::WorkspaceKind,
 };
 
@@ -18,9 +18,6 @@ use crate::{build::replacement_examples, find_target, process::Result, request::
 /// The targets that the short overview describes. It only names the others.
 const MAIN_TARGETS: [&str; 9] =
     ["next", "progress", "test-PART", "test", "hand-in", "hint", "logs", "handout", "grade"];
-
-/// The width of the smallest usual terminal.
-const SCREEN_COLUMNS: usize = 80;
 
 const HOW_TO_EXPLAIN: &str =
     "`make help TARGET=test-{first}` explains one target and its variables.\n";
@@ -96,7 +93,7 @@ fn test_targets() -> String {
     let labs = WorkspaceKind::current().edition().labs();
     let steps = labs.filter(|lab| lab.has_tests_in_workspace(Path::new("."))).flat_map(Lab::steps);
     let names: Vec<_> = steps.map(|step| format!("test-{}", step.name)).collect();
-    wrap(&names.join(" "), "    ", "    ", SCREEN_COLUMNS)
+    wrap(&names.join(" "), "    ", "    ", TERMINAL_COLUMNS)
 }
 
 /// Returns a row for each main target, followed by the names of the others.
@@ -105,7 +102,7 @@ fn short_rows<'a>(targets: impl Iterator<Item = &'a Target>) -> String {
     let (main, others): (Vec<_>, Vec<_>) = shown.partition(|it| MAIN_TARGETS.contains(&it.name));
     let names = others.iter().map(|target| target.name).collect::<Vec<_>>().join(", ");
     let prefix = if main.is_empty() { "  " } else { "  also " };
-    let names = (!names.is_empty()).then(|| wrap(&names, prefix, "    ", SCREEN_COLUMNS));
+    let names = (!names.is_empty()).then(|| wrap(&names, prefix, "    ", TERMINAL_COLUMNS));
     main.into_iter().map(row).chain(names).collect()
 }
 

@@ -27,17 +27,18 @@ mod glibc {
     /// Replaces the C library's `nanosleep(2)`.
     ///
     /// # Safety
-    /// The requirements of that function apply.
+    /// `time` and `left` must each be null or point to a `timespec`.
     #[unsafe(no_mangle)]
     unsafe extern "C" fn nanosleep(time: *const timespec, left: *mut timespec) -> c_int {
         // SAFETY: the arguments are passed on unchanged.
         unsafe { sleep(libc::CLOCK_REALTIME, 0, time, left) }
     }
 
-    /// Replaces the C library's `clock_nanosleep(2)`, which returns an error's number.
+    /// Replaces the C library's `clock_nanosleep(2)`, which returns the error number instead of
+    /// setting `errno`.
     ///
     /// # Safety
-    /// The requirements of that function apply.
+    /// `time` and `left` must each be null or point to a `timespec`.
     #[unsafe(no_mangle)]
     unsafe extern "C" fn clock_nanosleep(
         clock: libc::clockid_t,
