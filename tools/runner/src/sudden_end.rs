@@ -6,7 +6,7 @@
 use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
 
 use nix::sys::signal::Signal;
-use protocol::RunSpec;
+use protocol::{Failure, RunSpec};
 
 const STACK_OVERFLOW: &str = "stack overflow: the usual reasons are a recursion that never ends, \
     and a very large array in a local variable or a future";
@@ -19,13 +19,6 @@ pub(crate) fn is_abort(status: ExitStatus) -> bool {
     status.signal() == Some(Signal::SIGABRT as i32)
 }
 
-/// Returns whether a run's failure says that one of its own processes has aborted, which is a server
-/// of an isolated run or a branch of a search. Only the run sees the exit status of those.
-pub(crate) fn reports_abort_of_child(message: &str) -> bool {
-    message.contains("the code aborted the process")
-        || message.ends_with(&format!("killed by signal {}", Signal::SIGABRT as i32))
-}
-
 /// Describes the end of a process by its exit status alone.
 pub(crate) fn describe_status(status: ExitStatus) -> String {
     match status.code() {
@@ -33,9 +26,7 @@ pub(crate) fn describe_status(status: ExitStatus) -> String {
             "the code called `std::process::exit({code})`, which ends the whole test with all its \
              servers"
         ),
-        None if is_abort(status) => {
-            "the code aborted the process, as `std::process::abort` does".to_owned()
-        }
+        None if is_abort(status) => Failure::ABORT_TEXT.to_owned(),
         None => format!("the process ended with {status} without reporting a result"),
     }
 }

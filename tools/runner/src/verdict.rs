@@ -15,9 +15,6 @@ use crate::{
 /// Longest line a run may send. Without a limit, a broken run could fill our memory.
 const LINE_BYTES_MAX: usize = 16 << 20;
 
-/// The end of a failure's message, if the run has also sent a result that is not authentic.
-const FORGERY_NOTE: &str = "; it sent a forged result";
-
 /// How the process of a run ended.
 pub(crate) enum ProcessExit {
     /// It exited by itself, or was killed by a signal from another process.
@@ -150,7 +147,7 @@ impl ReceivedMessages {
             self.sudden_end.unwrap_or(SuddenEnd { seconds, places: Vec::new() });
         let running =
             self.begun.filter(|title| self.sections.last().is_none_or(|last| last.title != *title));
-        let message = if self.forged { message + FORGERY_NOTE } else { message };
+        let message = if self.forged { message + "; it sent a forged result" } else { message };
         let step =
             running.map(|title| title_line(&title).trim_end().to_owned()).unwrap_or_default();
         let failure = Failure { step, places, ..Failure::new(kind, message, seconds) };
@@ -179,14 +176,10 @@ pub(crate) fn final_run_record(
     let mut record = verified_record(spec, inbox, exit, wall);
     if let Some(failure) = &mut record.failure {
         // The code can print anything, but the runtime always aborts after its report.
-        let has_aborted = matches!(exit, ProcessExit::Ended(Ok(it)) if sudden_end::is_abort(*it))
-            || sudden_end::reports_abort_of_child(&failure.message);
         if failure.kind == FailureKind::Died
-            && has_aborted
             && let Some(error) = sudden_end::describe_runtime_error(printed)
         {
-            let is_forged = failure.message.ends_with(FORGERY_NOTE);
-            failure.message = if is_forged { error + FORGERY_NOTE } else { error };
+            failure.message = failure.message.replace(Failure::ABORT_TEXT, &error);
         }
         let before_test_started = failure.kind == FailureKind::Machine;
         let text = format!("{}\n{printed}", failure.message);
@@ -234,6 +227,9 @@ fn verified_record(
     };
     let problem = match exit {
         ProcessExit::Ended(Ok(status)) if status.success() => None,
+        ProcessExit::Ended(Ok(status)) if sudden_end::is_abort(*status) => {
+            Some((FailureKind::Died, Failure::ABORT_TEXT.to_owned()))
+        }
         ProcessExit::Ended(Ok(status)) => {
             Some((FailureKind::Died, format!("its process ended with {status}")))
         }
@@ -472,17 +468,16 @@ mod tests {
             let message = message_of(&[], raw_status);
             assert!(message.contains(expected), "{message}");
         }
+        assert!(message_of(&[result_message(|_| ())], 6).contains("stack overflow"));
         let forged = message_of(&[result_message(|record| record.seed = 8)], 6);
         assert!(forged.starts_with("stack overflow") && forged.ends_with("a forged result"));
         // In an isolated run or a search, the run reports the end of another process.
-        for (reported, is_overflow) in [
-            ("a server is gone: the code aborted the process, as `abort` does", true),
-            ("the process that tried this schedule was killed by signal 6", true),
-            ("a server is gone: the process exited, as `std::process::exit(0)` does", false),
-        ] {
-            let failure = Failure::new(FailureKind::Died, reported.to_owned(), 0.0);
+        for (how, is_overflow) in [(Failure::ABORT_TEXT, true), ("it exited", false)] {
+            let reported = format!("a server is gone: {how}\nthe schedule");
+            let failure = Failure::new(FailureKind::Died, reported, 0.0);
             let message = message_of(&[result_message(|it| it.failure = Some(failure))], 0);
-            assert_eq!(message.starts_with("stack overflow"), is_overflow, "{message}");
+            assert_eq!(message.contains("stack overflow"), is_overflow, "{message}");
+            assert!(message.ends_with("\nthe schedule"), "{message}");
         }
     }
 }

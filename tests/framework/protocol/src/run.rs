@@ -320,6 +320,11 @@ impl Failure {
     pub const POSSIBLE_CAUSE_PREFIX: &str = "possibly related: ";
     /// The prefix of the line in which a directed test states the cause that its steps prove.
     pub const CAUSE_PREFIX: &str = "cause: ";
+    /// The words in a failure's message that report an abort, whichever of the run's processes has
+    /// ended. The parent process replaces them if the Rust runtime has printed the reason.
+    pub const ABORT_TEXT: &str = "the code aborted the process, as `std::process::abort` does";
+    /// The start of a sentence in [`Self::places`] that names a caller.
+    pub const CALLER_PREFIX: &str = "called from";
 
     /// Returns the cause that the test itself has stated. Such a cause assumes a correct Raft, so
     /// it does not count after a warning.

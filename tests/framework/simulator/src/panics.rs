@@ -8,7 +8,7 @@ use std::{
 };
 
 use labrpc::tasks;
-use protocol::{Clock, FailureKind, prints::PANIC_PREFIX};
+use protocol::{Clock, Failure, FailureKind, prints::PANIC_PREFIX};
 
 use crate::{
     context::Sim,
@@ -96,7 +96,7 @@ fn describe_callers(file: &str, line: u32) -> Vec<String> {
             .map(|place| format!("{verb} {place}"))
             .collect()
     };
-    let mut all = callers("called from", &Backtrace::force_capture());
+    let mut all = callers(Failure::CALLER_PREFIX, &Backtrace::force_capture());
     if let Some(sent_at) = tasks::sent_at() {
         all.extend(callers("the request was sent at", &sent_at).into_iter().take(1));
     }

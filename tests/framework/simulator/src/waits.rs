@@ -5,7 +5,7 @@ use std::{
 };
 
 use labrpc::tasks::{self, CancelledTasks, Waiting};
-use protocol::{TaskLocation, TaskState, course::lab_of_part};
+use protocol::{Failure, TaskLocation, TaskState, course::lab_of_part};
 
 use crate::{
     Sim,
@@ -103,7 +103,7 @@ fn frames_from_loop(samples: Vec<Vec<SourceLine>>) -> Vec<SourceLine> {
 pub(crate) fn describe_frames(places: &[SourceLine]) -> Vec<String> {
     let is_in_lab = places.first().is_some_and(SourceLine::is_in_lab_code);
     let first = if is_in_lab { "the code was at" } else { "the test's thread was at" };
-    let verbs = iter::once(first).chain(iter::repeat("called from"));
+    let verbs = iter::once(first).chain(iter::repeat(Failure::CALLER_PREFIX));
     places.iter().zip(verbs).map(|(place, verb)| format!("{verb} {place}")).collect()
 }
 

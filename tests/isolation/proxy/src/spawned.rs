@@ -20,6 +20,7 @@ use nix::{
     },
     unistd::Pid,
 };
+use protocol::Failure;
 use simulator::processes::CpuTimeChargeGuard;
 
 use crate::cpu_affinity;
@@ -89,7 +90,7 @@ impl ChildProcess {
                 _,
                 Signal::SIGABRT | Signal::SIGSEGV | Signal::SIGTRAP,
                 _,
-            )) => "the code aborted the process, as `std::process::abort` does".to_owned(),
+            )) => Failure::ABORT_TEXT.to_owned(),
             Some(WaitStatus::Signaled(_, signal, _)) if signal != Signal::SIGKILL => {
                 format!("the process was killed by {signal}")
             }

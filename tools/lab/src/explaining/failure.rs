@@ -282,7 +282,7 @@ fn explain_failure(
     explanation.add(Part::Stack, &quote);
     for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
         // Once the solution's own line is shown, a remark on the panic matters more than a caller.
-        let is_minor = !quote.is_empty() && place.starts_with("called from ");
+        let is_minor = !quote.is_empty() && place.starts_with(Failure::CALLER_PREFIX);
         let part = if has_stack && !is_minor { Part::Stack } else { Part::Places };
         explanation.add(part, &indented(place, 4));
     }

@@ -403,6 +403,7 @@ fn failure_from_signal(signal: i32) -> Failure {
             FailureKind::Hang,
             "virtual time has stopped: a blocking call that never returns is the cause".to_owned(),
         ),
+        libc::SIGABRT => (FailureKind::Died, Failure::ABORT_TEXT.to_owned()),
         signal => (
             FailureKind::Died,
             format!("the process that tried this schedule was killed by signal {signal}"),
