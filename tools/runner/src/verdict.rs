@@ -175,7 +175,8 @@ pub(crate) fn final_run_record(
     }
     let mut record = verified_record(spec, inbox, exit, wall);
     if let Some(failure) = &mut record.failure {
-        // The code can print anything, but the runtime always aborts after its report.
+        // The code can print anything, but the runtime always aborts after its report. So only the
+        // mention of an abort is replaced.
         if failure.kind == FailureKind::Died
             && let Some(error) = sudden_end::describe_runtime_error(printed)
         {
@@ -228,7 +229,7 @@ fn verified_record(
     let problem = match exit {
         ProcessExit::Ended(Ok(status)) if status.success() => None,
         ProcessExit::Ended(Ok(status)) if sudden_end::is_abort(*status) => {
-            Some((FailureKind::Died, Failure::ABORT_TEXT.to_owned()))
+            Some((FailureKind::Died, format!("its process failed: {}", Failure::ABORT_TEXT)))
         }
         ProcessExit::Ended(Ok(status)) => {
             Some((FailureKind::Died, format!("its process ended with {status}")))

@@ -19,9 +19,10 @@ impl<S: Server> Group<S> {
 
     /// Checks that a Put returns `ErrVersion` if the leader rejects its only request. A clerk that
     /// has looked for the leader may return `ErrMaybe`, so the Put is led straight to the leader.
+    /// The test is skipped if the Put returns `ErrMaybe` after other requests, or after an election.
     pub async fn check_certain_rejection(&self, client: &mut Client<impl KvClerk>) {
         let Group { cluster, tester, .. } = self;
-        tester.expect_return("a Put for a new key", client.put("k", "first", 0)).await.ok();
+        let first = tester.expect_return("a Put for a new key", client.put("k", "first", 0)).await;
         let (sim, endpoints) = (tester.sim(), client.endpoints.clone());
         let leader = wait_for_leader(sim, self).await;
         let (term, calls) =
@@ -36,12 +37,15 @@ impl<S: Server> Group<S> {
             && calls.are_all_calls_answered()
             && cluster.current_term_of(leader) == term;
         if result == Err(Error::Maybe) && !is_certain {
-            sim.skip("the clerk could not be sure of its Put, although no message was lost");
+            sim.skip("the Put was not a single answered request within one term");
         }
         sim.check_with_symptom(
             Symptom::WrongResult,
             matches!(result, Err(Error::Version | Error::Maybe)),
-            format_args!("After a Put created a key, one with version 7 returned {result:?}."),
+            format_args!(
+                "A Put for a new key returned {first:?}, and then one with version 7 returned \
+                 {result:?}."
+            ),
         );
         let _judging = sim.judge_rule();
         sim.check_with_symptom(
