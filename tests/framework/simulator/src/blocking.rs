@@ -99,6 +99,12 @@ fn lock_skipped_time() -> MutexGuard<'static, SkippedTime> {
     skipped
 }
 
+/// Returns whether a blocking call has been recorded.
+#[cfg(all(test, target_os = "linux", target_env = "gnu"))]
+pub(crate) fn has_recorded_call() -> bool {
+    FIRST_CALL.get().is_some()
+}
+
 /// Tells the parent process about the first blocking call, if there has been one. Does so once.
 pub(crate) fn report_first_call(sim: &Sim) {
     static REPORTED: Once = Once::new();

@@ -34,6 +34,7 @@ use rand::{RngExt, rngs::SmallRng};
 use tokio::runtime::Handle;
 
 use crate::{
+    clock::with_real_time,
     context::Sim,
     lock::Lock,
     processes,
@@ -134,7 +135,7 @@ fn find_mutex(
         while found.get().is_none() && rounds < MUTEX_SEARCH_ROUNDS_MAX && !rival.is_finished() {
             let before = calls.load(Ordering::Relaxed);
             // The other thread runs while this one sleeps, and is interrupted when it wakes up.
-            crate::clock::with_real_time(|| thread::sleep(Duration::from_micros(20)));
+            with_real_time(|| thread::sleep(Duration::from_micros(20)));
             let (found, ignored) = (found.clone(), ignored.to_vec());
             let _observing = futex::install_observer(move |call| {
                 if let FutexCall::Wait { address, expected: CONTENDED } = call
@@ -237,7 +238,8 @@ impl RunThreadState {
     fn send_command_and_wait(&mut self, turn: ThreadCommand) {
         // Errors on either channel mean that the second thread has ended.
         self.turns.send(turn).ok();
-        self.last = self.stops.recv().unwrap_or(StopReason::Ended);
+        // In real time, the wait is not taken for a blocking call of the solution.
+        self.last = with_real_time(|| self.stops.recv()).unwrap_or(StopReason::Ended);
     }
 
     /// Lets the second thread poll the call once. Returns `Ready` if the call has been paused or

@@ -327,6 +327,21 @@ mod tests {
         assert!(printed.contains("virtual time has stopped at 0.002 s"), "{printed}");
     }
 
+    /// Such a record would hide a later call of the solution, and resolving its stack takes longer
+    /// than the rest of the run.
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn the_wait_for_a_preempted_call_is_not_recorded_as_a_blocking_call() {
+        async fn body(sim: Sim) {
+            let lock = crate::Lock::new(());
+            let preempter = sim.preemption(move || drop(lock.lock()));
+            let slow_call = async { thread::sleep(Duration::from_millis(20)) };
+            preempter.run_with_preemption(1, slow_call, async {}).await;
+            assert!(!crate::blocking::has_recorded_call());
+        }
+        assert_run_passes(case!("sim", Fixture, "TestPreempted", body, ""));
+    }
+
     /// As in a graded build, the stack of this test has no line of a lab or a suite.
     #[test]
     fn a_graded_run_does_not_search_for_a_source_line() {
