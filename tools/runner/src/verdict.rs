@@ -175,8 +175,8 @@ pub(crate) fn final_run_record(
     }
     let mut record = verified_record(spec, inbox, exit, wall);
     if let Some(failure) = &mut record.failure {
-        // The code can print anything, but the runtime always aborts after its report. So only the
-        // mention of an abort is replaced.
+        // The Rust runtime aborts after it has printed a stack overflow or a failed allocation. The
+        // code under test could print the same text, so use it only to explain a reported abort.
         if failure.kind == FailureKind::Died
             && let Some(error) = sudden_end::describe_runtime_error(printed)
         {

@@ -238,7 +238,7 @@ impl RunThreadState {
     fn send_command_and_wait(&mut self, turn: ThreadCommand) {
         // Errors on either channel mean that the second thread has ended.
         self.turns.send(turn).ok();
-        // In real time, the wait is not taken for a blocking call of the solution.
+        // Without `with_real_time`, this wait would be recorded as the solution's blocking call.
         self.last = with_real_time(|| self.stops.recv()).unwrap_or(StopReason::Ended);
     }
 

@@ -327,8 +327,8 @@ mod tests {
         assert!(printed.contains("virtual time has stopped at 0.002 s"), "{printed}");
     }
 
-    /// Such a record would hide a later call of the solution, and resolving its stack takes longer
-    /// than the rest of the run.
+    /// Only a run's first blocking call is recorded, so the framework's own wait would hide one in
+    /// the solution. Resolving that wait's backtrace would also take longer than the whole run.
     #[test]
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     fn the_wait_for_a_preempted_call_is_not_recorded_as_a_blocking_call() {

@@ -52,7 +52,8 @@ fn hold_this_thread() {
     }
 }
 
-/// Sleeps between two polls. In real time, a sleep is not taken for a blocking call of the solution.
+/// Sleeps between two polls. Without `with_real_time`, the sleep would be recorded as the
+/// solution's blocking call.
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "no thread is held there"))]
 fn pause() {
     super::clock::with_real_time(|| sleep(POLL_INTERVAL));

@@ -19,7 +19,8 @@ impl<S: Server> Group<S> {
 
     /// Checks that a Put returns `ErrVersion` if the leader rejects its only request. A clerk that
     /// has looked for the leader may return `ErrMaybe`, so the Put is led straight to the leader.
-    /// The test is skipped if the Put returns `ErrMaybe` after other requests, or after an election.
+    /// If the clerk still sends several requests, or the term changes, `ErrMaybe` may be correct,
+    /// and that result skips the test.
     pub async fn check_certain_rejection(&self, client: &mut Client<impl KvClerk>) {
         let Group { cluster, tester, .. } = self;
         let first = tester.expect_return("a Put for a new key", client.put("k", "first", 0)).await;
