@@ -129,7 +129,7 @@ fn check_wrong_signature(workspace: &Workspace, lab: Lab) {
     }
 }
 
-fn paste_solution(workspace: &Workspace, lab: Lab) {
+pub(super) fn paste_solution(workspace: &Workspace, lab: Lab) {
     let solution = format!("tests/solutions/classic-{}/src", lab.solution_crate_name());
     copy_solution_into_handout(
         &workspace.reference.join(solution),

@@ -22,11 +22,13 @@
 //! | `warnings` | checks that the compiler warns of real mistakes |
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
 //! | `updated` | builds a workspace of an earlier release after `make update` |
+//! | `interrupts` | interrupts builds in the students' profile, unless `LAB_TEST_ONCE` is set |
 //! | `benchmark` | follows the manual's section about benchmarks, unless `LAB_TEST_ONCE` is set |
 
 mod benchmark;
 mod cargo_test;
 mod commands;
+mod interrupts;
 mod journey;
 mod milestones;
 mod page_commands;
@@ -114,6 +116,14 @@ fn old_solutions_and_the_handouts_of_single_labs_build() {
 fn the_manual_sets_up_a_task_for_a_benchmark() {
     if includes_repetitions() && is_check_selected("benchmark") {
         benchmark::check_task_for_benchmark();
+    }
+}
+
+#[test]
+fn an_interrupted_build_harms_no_later_one() {
+    if includes_repetitions() {
+        let checks = vec![check("interrupts", interrupts::check_interrupted_builds)];
+        run_selected_checks("interrupts", checks);
     }
 }
 
@@ -206,7 +216,7 @@ fn handouts_in_build_order() -> Vec<(String, HandoutScope)> {
 }
 
 /// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
-/// some, as in `PARTS='2A blank-3 2026 all-targets released updated no-guidance benchmark'`.
+/// some, as in `PARTS='2A blank-3 2026 all-targets released updated no-guidance interrupts benchmark'`.
 fn is_check_selected(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()
