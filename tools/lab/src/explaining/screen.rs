@@ -9,7 +9,25 @@ const SCREEN_ROWS: usize = 22;
 
 /// Returns how many rows of the terminal `text` takes. A long line takes several.
 pub(crate) fn rows_of(text: &str) -> usize {
-    text.lines().map(|line| line.chars().count().div_ceil(TERMINAL_COLUMNS).max(1)).sum()
+    text.lines().map(rows_of_line).sum()
+}
+
+/// Returns how many rows one line takes. Characters such as `語` take two columns, and move to the
+/// next row if only one column is left. A tab advances to the next multiple of eight columns.
+fn rows_of_line(line: &str) -> usize {
+    let (mut rows, mut column) = (1, 0);
+    for character in line.chars() {
+        let width = match character {
+            '\t' => 8 - column % 8,
+            _ if character.is_ascii() => 1,
+            _ => console::measure_text_width(character.encode_utf8(&mut [0; 4])),
+        };
+        if column + width > TERMINAL_COLUMNS {
+            (rows, column) = (rows + 1, 0);
+        }
+        column += width;
+    }
+    rows
 }
 
 /// Returns how many rows are left for an explanation if these texts must be visible with it.
@@ -158,6 +176,16 @@ impl Explanation {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rows_are_counted_by_columns_and_not_by_characters() {
+        assert_eq!(rows_of(&"語".repeat(40)), 1);
+        assert_eq!(rows_of(&"語".repeat(41)), 2);
+        // The last column of the first row stays empty.
+        assert_eq!(rows_of(&format!("a{}b", "語".repeat(79))), 3);
+        assert_eq!(rows_of(&"e\u{301}".repeat(80)), 1);
+        assert_eq!(rows_of(&"\ta".repeat(10)), 2);
+    }
 
     #[test]
     fn a_long_explanation_keeps_its_cause_its_tasks_and_both_ends_of_its_evidence() {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use console::{Style, Term};
+use console::{Style, Term, measure_text_width};
 use trace::{Event, Messages, Trace, fold::Row};
 
 use super::cell;
@@ -13,6 +13,9 @@ const TIME_WIDTH: usize = 12;
 
 /// The minimum width of a server's column. A narrower column would be unreadable.
 const COLUMN_WIDTH_MIN: usize = 20;
+
+/// The maximum width of a server's column, because every line is padded to its column.
+const COLUMN_WIDTH_MAX: usize = 1000;
 
 /// The width to use if the output is not a terminal.
 const PIPED_OUTPUT_WIDTH: usize = 160;
@@ -62,7 +65,8 @@ impl<'a> Layout<'a> {
         let piped = !Term::stdout().features().is_attended();
         let terminal = if piped { PIPED_OUTPUT_WIDTH } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
-        let column = width.saturating_sub(TIME_WIDTH) / servers.len().max(1);
+        let column =
+            (width.saturating_sub(TIME_WIDTH) / servers.len().max(1)).min(COLUMN_WIDTH_MAX);
         let fits = column >= COLUMN_WIDTH_MIN;
         // With `--first-bad`, or for a job's many processes, fall back to a list if the columns do
         // not fit. But if the user gave a `--width` that is too narrow, report an error.
@@ -153,7 +157,7 @@ fn wrap_text(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
         let last = lines.last_mut().expect("there is a first line");
-        if !last.is_empty() && last.chars().count() + 1 + word.chars().count() > width {
+        if !last.is_empty() && measure_text_width(last) + 1 + measure_text_width(word) > width {
             lines.push(word.to_owned());
         } else {
             let gap = if last.is_empty() { "" } else { " " };
@@ -165,8 +169,19 @@ fn wrap_text(text: &str, width: usize) -> Vec<String> {
 
 /// Splits a word that is too long for one line.
 fn split_long_word(line: &str, width: usize) -> Vec<String> {
-    let characters: Vec<char> = line.chars().collect();
-    characters.chunks(width).map(|chunk| chunk.iter().collect()).collect()
+    let (mut parts, mut used) = (Vec::<String>::new(), 0);
+    for character in line.chars() {
+        let needed = measure_text_width(character.encode_utf8(&mut [0; 4]));
+        match parts.last_mut() {
+            Some(last) if used + needed <= width => last.push(character),
+            _ => {
+                parts.push(character.into());
+                used = 0;
+            }
+        }
+        used += needed;
+    }
+    parts
 }
 
 #[cfg(test)]
@@ -177,5 +192,6 @@ mod tests {
     fn wrapping_breaks_at_spaces_and_splits_long_words() {
         assert_eq!(wrap_text("one two three", 7), ["one two", "three"]);
         assert_eq!(wrap_text("abcdefghij", 4), ["abcd", "efgh", "ij"]);
+        assert_eq!(wrap_text("選挙の 任期", 5), ["選挙", "の", "任期"]);
     }
 }

@@ -180,6 +180,16 @@ fn diff_shows_where_two_traces_first_differ() {
 }
 
 #[test]
+fn any_large_width_turns_wrapping_off() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let event = event_line(1, 0, 1, "TIMER", "election timeout", "");
+    let file = write_trace_file(folder.path(), "good.jsonl", &[TRACE_HEADER, &event]);
+    let output = run_lab_logs(&[&file, "--width", "99999999999"]);
+    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+    assert!(String::from_utf8_lossy(&output.stdout).contains("election timeout"));
+}
+
+#[test]
 fn invalid_files_and_options_are_explained() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let good = event_line(1, 0, 1, "TIMER", "election timeout", "");
