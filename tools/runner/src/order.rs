@@ -42,5 +42,6 @@ pub fn new_run_spec(
         play: FaultSelection::Chance,
         strict: case.kind.is_strict(),
         is_graded: false,
+        has_blocking_note: false,
     }
 }

@@ -309,6 +309,7 @@ mod tests {
             play: FaultSelection::Chance,
             strict: false,
             is_graded: false,
+            has_blocking_note: false,
         }
     }
 

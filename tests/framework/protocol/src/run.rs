@@ -82,6 +82,10 @@ pub struct RunSpec {
     /// If true, the grader's sandbox limits the run's memory, and a [`SuddenEnd`] is not located.
     #[serde(default)]
     pub is_graded: bool,
+    /// If true, the parent has a note from another run, so this one need not spend time on a
+    /// [`RunMessage::BlockingCall`].
+    #[serde(default)]
+    pub has_blocking_note: bool,
 }
 
 impl RunSpec {

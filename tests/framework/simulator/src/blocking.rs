@@ -7,9 +7,7 @@
 use std::{
     backtrace::Backtrace,
     cell::Cell,
-    fs,
-    os::unix::fs::MetadataExt,
-    sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -19,17 +17,32 @@ use crate::{
     context::Sim,
     habits,
     places::{self, BlockingCall},
-    recorder,
-    system::{clock, sleep},
+    progress, recorder,
+    system::{clock, sleep, threads},
 };
+
+/// How many different blocking calls are examined in search of one that deserves a note. A wait for
+/// a lock does not, and neither does a wait in provided code.
+const RECORDED_CALLS_MAX: usize = 16;
 
 /// What [`watch_this_thread`] has recorded.
 #[derive(Clone, Copy)]
 struct Watch {
-    /// The result of [`thread_count`] before the solution started.
-    threads: u64,
+    /// The number of threads before the solution started.
+    threads: usize,
     /// A run hangs if it is blocked for longer than this without progress.
     stall_time: Duration,
+    /// Whether to record calls for a note.
+    records_calls: bool,
+}
+
+/// The blocking calls so far, each from another place in the code.
+struct RecordedCalls {
+    /// The results of [`threads::hash_of_stack`].
+    known: Vec<u64>,
+    /// The stacks that have not been examined. They are resolved later, because that allocates
+    /// megabytes, which a test of memory would attribute to the solution.
+    pending: Vec<Backtrace>,
 }
 
 /// The time that has been skipped since the run last made progress.
@@ -43,22 +56,26 @@ thread_local! {
     static WATCH: Cell<Option<Watch>> = const { Cell::new(None) };
 }
 
-/// The stack of the first blocking call. It is resolved later, because that allocates megabytes,
-/// which a test of memory would attribute to the solution.
-static FIRST_CALL: OnceLock<Backtrace> = OnceLock::new();
+static CALLS: Mutex<RecordedCalls> =
+    Mutex::new(RecordedCalls { known: Vec::new(), pending: Vec::new() });
 static SKIPPED: Mutex<SkippedTime> =
     Mutex::new(SkippedTime { progress: (None, 0), total: Duration::ZERO });
 
 /// Starts to handle the blocking calls of this thread. Call it after the framework has started its
-/// threads. Does nothing if the system does not show the number of threads.
-pub(crate) fn watch_this_thread(stall_time: Duration) {
-    WATCH.set(thread_count().map(|threads| Watch { threads, stall_time }));
+/// threads. Does nothing if threads cannot be counted on this system.
+pub(crate) fn watch_this_thread(stall_time: Duration, records_calls: bool) {
+    WATCH.set(threads::count().map(|threads| Watch { threads, stall_time, records_calls }));
 }
 
-/// Returns the number of this process's threads, plus a constant.
-fn thread_count() -> Option<u64> {
-    // Each thread has a subfolder, which counts as a link. An empty folder has two links.
-    fs::metadata("/proc/self/task").ok().map(|folder| folder.nlink()).filter(|links| *links > 2)
+/// Makes a server that has its own process skip the same waits as in a shared run.
+pub fn skip_waits_of_isolated_server() {
+    watch_this_thread(progress::stall_time(Duration::MAX), false);
+}
+
+/// Records that the run has made progress. A server that has its own process does not see the run's
+/// events, so it calls this for each message from the run.
+pub fn record_progress_of_run() {
+    lock_skipped_time().total = Duration::ZERO;
 }
 
 /// Records that this thread is about to wait for at most `timeout`, and returns whether the wait
@@ -69,10 +86,10 @@ fn thread_count() -> Option<u64> {
 #[allow(dead_code, reason = "only the replacements for glibc's functions see waits")]
 pub(crate) fn skips_wait(timeout: Option<Duration>, is_woken: impl FnOnce() -> bool) -> bool {
     let Some(watch) = WATCH.get().filter(|_| clock::is_running_tasks()) else { return false };
-    let is_alone = thread_count() == Some(watch.threads);
+    let is_alone = threads::count() == Some(watch.threads);
     // Without another thread or a timeout, the call either waits for the watchdog, or hangs.
-    if timeout.is_some() || !is_alone {
-        FIRST_CALL.get_or_init(Backtrace::force_capture);
+    if watch.records_calls && (timeout.is_some() || !is_alone) {
+        record_call();
     }
     let Some(timeout) = timeout.filter(|_| is_alone && !is_woken()) else { return false };
     let mut skipped = lock_skipped_time();
@@ -83,6 +100,22 @@ pub(crate) fn skips_wait(timeout: Option<Duration>, is_woken: impl FnOnce() -> b
         sleep::forever();
     }
     true
+}
+
+/// Records the stack of this call, unless it is known.
+fn record_call() {
+    let (hash, mut calls) = (threads::hash_of_stack(), lock_calls());
+    if calls.known.len() < RECORDED_CALLS_MAX && !calls.known.contains(&hash) {
+        calls.known.push(hash);
+        // Capturing takes a lock of the standard library, and that wait may lead here again.
+        drop(calls);
+        let stack = Backtrace::force_capture();
+        lock_calls().pending.push(stack);
+    }
+}
+
+fn lock_calls() -> MutexGuard<'static, RecordedCalls> {
+    CALLS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns how much time has been skipped since the run last made progress.
@@ -102,18 +135,20 @@ fn lock_skipped_time() -> MutexGuard<'static, SkippedTime> {
 /// Returns whether a blocking call has been recorded.
 #[cfg(all(test, target_os = "linux", target_env = "gnu"))]
 pub(crate) fn has_recorded_call() -> bool {
-    FIRST_CALL.get().is_some()
+    !lock_calls().known.is_empty()
 }
 
-/// Tells the parent process about the first blocking call, if there has been one. Does so once.
+/// Tells the parent process about the first blocking call that deserves a note, if there has been
+/// one. Does so once.
 pub(crate) fn report_first_call(sim: &Sim) {
-    static REPORTED: Once = Once::new();
-    let Some(stack) = FIRST_CALL.get() else { return };
-    REPORTED.call_once(|| {
-        if let Some(note) = describe_call(stack) {
-            sim.run_output().send(&RunMessage::BlockingCall(note));
-        }
-    });
+    static IS_REPORTED: Mutex<bool> = Mutex::new(false);
+    // The run must not end while the watchdog is still resolving a stack.
+    let mut is_reported = IS_REPORTED.lock().unwrap_or_else(PoisonError::into_inner);
+    let stacks = std::mem::take(&mut lock_calls().pending);
+    if !*is_reported && let Some(note) = stacks.iter().find_map(describe_call) {
+        sim.run_output().send(&RunMessage::BlockingCall(note));
+        *is_reported = true;
+    }
 }
 
 /// Describes a blocking call and its remedy, unless provided code has made it.

@@ -75,7 +75,8 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
     let Ok(limit) = Duration::try_from_secs_f64(sim.shared.spec.wall_limit_seconds) else {
         return Ok(());
     };
-    let is_graded = sim.shared.spec.is_graded;
+    // A graded build has no source lines for a note.
+    let notes_blocking_call = !sim.shared.spec.is_graded && !sim.shared.spec.has_blocking_note;
     let sim = sim.clone();
     let (runtime, pipes) = (Handle::current(), OutputPipes::new()?);
     let watch = move || {
@@ -95,9 +96,7 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
         std::process::exit(0);
     };
     std::thread::Builder::new().name("watchdog".into()).spawn(|| clock::with_real_time(watch))?;
-    if !is_graded {
-        blocking::watch_this_thread(progress::stall_time(limit));
-    }
+    blocking::watch_this_thread(progress::stall_time(limit), notes_blocking_call);
     Ok(())
 }
 

@@ -120,6 +120,7 @@ fn run_for_debugger(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         play: FaultSelection::Chance,
         strict: case.about.kind.is_strict(),
         is_graded: false,
+        has_blocking_note: false,
     };
     let wire = RunOutput::terminal();
     run::run_on_new_thread(*case, spec, wire.clone());

@@ -316,6 +316,36 @@ mod tests {
         assert_run_passes(case!("sim", Fixture, "TestSkipped", body, ""));
     }
 
+    /// A graded run skips the same waits, also after a thread has ended. It records no stack.
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn a_graded_run_skips_waits_too() {
+        async fn body(sim: Sim) {
+            thread::spawn(|| ()).join().expect("the thread does not panic");
+            block_between_ticks(10).await;
+            assert!(sim.wall_seconds() < 180.0 && !crate::blocking::has_recorded_call());
+        }
+        let case = case!("sim", Fixture, "TestGradedWaits", body, "");
+        let printed = output_of_run(case, |case, spec, wire| {
+            run_on_new_thread(case, RunSpec { is_graded: true, ..spec }, wire);
+        });
+        assert!(printed.contains("passed (seed 1, "), "{printed}");
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn no_stack_is_recorded_if_the_parent_has_a_note() {
+        async fn body(_: Sim) {
+            block_between_ticks(1).await;
+            assert!(!crate::blocking::has_recorded_call());
+        }
+        let case = case!("sim", Fixture, "TestNoted", body, "");
+        let printed = output_of_run(case, |case, spec, wire| {
+            run_on_new_thread(case, RunSpec { has_blocking_note: true, ..spec }, wire);
+        });
+        assert!(printed.contains("passed (seed 1, "), "{printed}");
+    }
+
     #[test]
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     fn skipped_time_counts_towards_a_hang() {
@@ -327,8 +357,7 @@ mod tests {
         assert!(printed.contains("virtual time has stopped at 0.002 s"), "{printed}");
     }
 
-    /// Only a run's first blocking call is recorded, so the framework's own wait would hide one in
-    /// the solution. Resolving that wait's backtrace would also take longer than the whole run.
+    /// Resolving the backtrace of the framework's own wait would take longer than the whole run.
     #[test]
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     fn the_wait_for_a_preempted_call_is_not_recorded_as_a_blocking_call() {

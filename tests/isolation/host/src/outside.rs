@@ -110,6 +110,7 @@ fn receive_from_test_process(state: &mut ConnectionState) -> TurnRequest {
     match received {
         Some(Ok(order)) => {
             simulator::clock::set_virtual_time(Duration::from_nanos(order.now));
+            simulator::record_progress_of_run();
             order
         }
         // The test process has closed the pipe, so the test is over.

@@ -24,8 +24,8 @@ const ALLOWED_SYSCALLS: [libc::c_long; 24] = [
     libc::SYS_sched_yield,
     libc::SYS_getpid,
     libc::SYS_gettid,
-    // A server that puts its thread to sleep blocks the test, as it would in a shared process. The
-    // test detects this.
+    // A sleep that is not skipped blocks the test, as it would in a shared process. The test
+    // detects this.
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
     // The following system calls are needed to exit, and for the standard library to report a stack

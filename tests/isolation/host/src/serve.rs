@@ -91,6 +91,9 @@ async fn run_role(start: Constructors, place: ProcessSetup) -> ExitCode {
     if tracing::subscriber::set_global_default(listener).is_err() {
         return ExitCode::FAILURE;
     }
+    if place.skips_waits {
+        simulator::skip_waits_of_isolated_server();
+    }
     let is_clerk = matches!(place.role, Role::Clerk);
     let start_args = start_args(place);
     if is_clerk {

@@ -88,6 +88,8 @@ pub enum Event {
 pub struct ProcessSetup {
     /// Whether to send all trace events, or only those that the checks need.
     pub is_traced: bool,
+    /// Whether the run is on the virtual clock, where the wait of a blocking call is skipped.
+    pub skips_waits: bool,
     /// The names of the servers that the process's initial endpoints are connected to. Endpoints
     /// are numbered from 0.
     pub ends: Vec<Option<String>>,

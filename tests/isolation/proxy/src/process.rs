@@ -103,6 +103,7 @@ impl Process {
         });
         let place = ProcessSetup {
             is_traced: processes::is_recording_all_events(),
+            skips_waits: processes::is_on_virtual_clock(),
             ends: ends.iter().map(|end| end.client::<(), ()>().server_name()).collect(),
             role: storage.as_ref().map_or(Role::Clerk, server_role),
             lab,

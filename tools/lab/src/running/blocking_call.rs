@@ -28,6 +28,11 @@ pub(crate) fn record(note: String) {
     }
 }
 
+/// Returns whether a run's note has been recorded.
+pub(crate) fn has_note() -> bool {
+    NOTE.get().is_some()
+}
+
 fn print_early() {
     thread::sleep(EARLY_NOTE_DELAY);
     if let Some(note) = NOTE.get().filter(|_| !IS_ON_LAST_SCREEN.load(Ordering::Relaxed)) {

@@ -102,6 +102,7 @@ impl JobContext {
     ) -> FinishedRun {
         let suite =
             suites::suite_containing(&job.case).expect("every test in the plan belongs to a suite");
+        let spec = &RunSpec { has_blocking_note: blocking_call::has_note(), ..spec.clone() };
         let notify = |notice| match notice {
             Notice::Stalled => self.stalls.iter().for_each(|stalls| stalls.add(job.index)),
             Notice::BlockingCall(note) => blocking_call::record(note),

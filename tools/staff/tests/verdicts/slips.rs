@@ -60,6 +60,7 @@ fn a_blocking_call_that_returns_gets_a_note_with_its_line() {
         ("receive-timeout", "`recv_timeout`"),
         ("park-timeout", "this call blocks all tasks"),
         ("receive-from-thread", "`recv`"),
+        ("sleep-after-shared-lock", "`std::thread::sleep`"),
     ] {
         let command = format!("test-2A TEST=TestInitialElection2A SEED=1 MISTAKE={slip}");
         let output = raft.assert_make_passes(&command);

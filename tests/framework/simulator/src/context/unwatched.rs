@@ -41,6 +41,7 @@ impl Sim {
             play: FaultSelection::Chance,
             strict: true,
             is_graded: false,
+            has_blocking_note: false,
         };
         Sim::new(spec, "", RunOutput::terminal(), Checks::new(true), scheduler)
     }

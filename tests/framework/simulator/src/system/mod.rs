@@ -7,6 +7,7 @@
 //! | `clock` | defines `clock_gettime`: the run's threads read virtual time | `TestCarelessCode`; the unit tests of `run` |
 //! | `futex` | defines `syscall`: a thread observes where it waits for a mutex and unlocks it, and virtual deadlines become timeouts | the unit tests of `preemption` and `run` |
 //! | `sleep` | defines `nanosleep` and `clock_nanosleep`: a sleep of the test's thread is seen, and may be skipped | the unit tests of `run` |
+//! | `threads` | defines `pthread_create`: threads are counted, so that a wait is skipped only if no thread can end it | the unit tests of `run` |
 //! | `affinity` | keeps the threads that search for a mutex on one CPU | its unit test |
 //! | `cpu` | reads CPU-time clocks | its unit test |
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
@@ -30,3 +31,4 @@ pub(crate) mod pipes;
 pub(crate) mod sealed;
 pub(crate) mod sleep;
 pub(crate) mod stuck;
+pub(crate) mod threads;

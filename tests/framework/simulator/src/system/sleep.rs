@@ -8,6 +8,8 @@ pub(crate) fn forever() -> ! {
     loop {
         // SAFETY: the call has no preconditions.
         unsafe { libc::pause() };
+        // The sandbox of an isolated server refuses that call.
+        super::clock::with_real_time(|| std::thread::sleep(std::time::Duration::from_secs(3600)));
     }
 }
 
