@@ -1,7 +1,11 @@
 //! The command line of `lab handout`.
 
 use std::{
-    io::{self, Write as _},
+    io::{
+        self,
+        ErrorKind::{QuotaExceeded, StorageFull},
+        Write as _,
+    },
     path::PathBuf,
 };
 
@@ -10,7 +14,7 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser},
 };
 use course::Edition;
-use xtask::exit::{PASSED, USAGE_ERROR};
+use xtask::exit::{HARNESS_FAULT, PASSED, USAGE_ERROR};
 
 use crate::{Error, HandoutScope, HandoutStyle, KvraftKind, Lab, PublicGradingRules, update};
 
@@ -105,6 +109,14 @@ pub fn hand_out(options: &Options, rules: Option<&PublicGradingRules>) -> io::Re
     let write = if options.update { update::update } else { crate::hand_out };
     match options.scope().and_then(|scope| write(&scope, rules, &options.dir)) {
         Ok(message) => io::stdout().write_all(message.as_bytes()).map(|()| PASSED),
+        Err(Error::Io(path, error)) if matches!(error.kind(), StorageFull | QuotaExceeded) => {
+            let (path, fix) = (path.display(), "free some space, and run the same command again");
+            writeln!(
+                io::stderr(),
+                "error: the disk is full, so {path} cannot be written\nfix: {fix}"
+            )
+            .map(|()| HARNESS_FAULT)
+        }
         Err(error) => writeln!(io::stderr(), "error: {error}").map(|()| USAGE_ERROR),
     }
 }
@@ -126,4 +138,5 @@ The files are taken from the workspace that lab was built from.
 Exit codes:
   0    the handout was written
   2    usage error: there is no such lab or part, DIR is not empty, no workspace was found,
-       or a page mentions something that the handout lacks";
+       or a page mentions something that the handout lacks
+  5    the disk is full";

@@ -12,7 +12,7 @@ mod plan;
 mod started;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io,
     path::{Path, PathBuf},
@@ -31,6 +31,8 @@ use started::{OLD_ARCHIVE, StartedHandout};
 
 /// The folder that receives a provided file before it is replaced, if the student may have edited it.
 const BACKUP_FOLDER: &str = "before-update";
+/// The file in [`BACKUP_FOLDER`] that lists the backups which no finished update has reported.
+const UNREPORTED_BACKUPS_FILE: &str = ".unreported";
 /// The folder for the update's own temporary files.
 const SCRATCH_FOLDER: &str = "target/update";
 
@@ -55,6 +57,8 @@ pub fn update(
     fs::remove_dir_all(&scratch).map_err(at(&scratch))?;
 
     let plan = Plan::new(&started, &handout.files)?;
+    let unreported = dir.join(BACKUP_FOLDER).join(UNREPORTED_BACKUPS_FILE);
+    let backups = add_unreported_backups(&unreported, &plan.backups).map_err(at(&unreported))?;
     for path in &plan.backups {
         back_up(dir, path, &started.local[path]).map_err(at(&dir.join(BACKUP_FOLDER)))?;
     }
@@ -70,10 +74,14 @@ pub fn update(
     let path = dir.join(ORIGINAL_FILES_ARCHIVE);
     archive::pack(&handout.files).and_then(|packed| replace(&path, &packed)).map_err(at(&path))?;
     remove(&dir.join(OLD_ARCHIVE)).map_err(at(dir))?;
+    remove(&unreported).map_err(at(&unreported))?;
     if plan.changes.is_empty() {
-        return Ok(format!("{} is already up to date\n", dir.display()));
+        return Ok(
+            format!("{} is already up to date\n", dir.display()) + &describe_backups(&backups)
+        );
     }
     Ok(describe(&plan, &started)
+        + &describe_backups(&backups)
         + &notes
         + &format!("next: make -C {} next\n", shell::quote_path(dir)))
 }
@@ -93,6 +101,18 @@ fn lock_and_clear(scratch: &Path) -> io::Result<File> {
         fs::remove_dir_all(scratch)?;
     }
     Ok(lock)
+}
+
+/// Adds `paths` to the list in the file `list`, and returns the whole list. An interrupted update may
+/// have replaced an edited file, which the repeated update then cannot see.
+fn add_unreported_backups(list: &Path, paths: &BTreeSet<PathBuf>) -> io::Result<BTreeSet<PathBuf>> {
+    let earlier = fs::read_to_string(list).unwrap_or_default();
+    let all: BTreeSet<_> = earlier.lines().map(PathBuf::from).chain(paths.clone()).collect();
+    if !all.is_empty() {
+        let lines: String = all.iter().map(|path| format!("{}\n", path.display())).collect();
+        replace(list, lines.as_bytes())?;
+    }
+    Ok(all)
 }
 
 /// Saves a copy of a file. If an earlier update has saved another version, a number is appended.
@@ -133,7 +153,6 @@ fn remove_built_suites(dir: &Path) -> io::Result<()> {
 
 /// Describes the changes with one line for each top-level file or folder.
 fn describe(plan: &Plan, started: &StartedHandout) -> String {
-    const LISTED_BACKUPS_MAX: usize = 10;
     let mut counts = BTreeMap::<PathBuf, BTreeMap<&str, usize>>::new();
     for (path, bytes) in &plan.changes {
         let change = match bytes {
@@ -152,16 +171,23 @@ fn describe(plan: &Plan, started: &StartedHandout) -> String {
     for folder in &plan.kept {
         text += &format!("kept your work in {}\n", folder.display());
     }
-    if !plan.backups.is_empty() {
-        text += &format!(
-            "you may have edited these provided files, so your versions are in {BACKUP_FOLDER}/:\n"
-        );
-        for path in plan.backups.iter().take(LISTED_BACKUPS_MAX) {
-            text += &format!("  {}\n", path.display());
-        }
-        if plan.backups.len() > LISTED_BACKUPS_MAX {
-            text += &format!("  and {} more\n", plan.backups.len() - LISTED_BACKUPS_MAX);
-        }
+    text
+}
+
+/// Lists the edited files that have been replaced, if there are any.
+fn describe_backups(backups: &BTreeSet<PathBuf>) -> String {
+    const LISTED_BACKUPS_MAX: usize = 10;
+    if backups.is_empty() {
+        return String::new();
+    }
+    let mut text = format!(
+        "you may have edited these provided files, so your versions are in {BACKUP_FOLDER}/:\n"
+    );
+    for path in backups.iter().take(LISTED_BACKUPS_MAX) {
+        text += &format!("  {}\n", path.display());
+    }
+    if backups.len() > LISTED_BACKUPS_MAX {
+        text += &format!("  and {} more\n", backups.len() - LISTED_BACKUPS_MAX);
     }
     text
 }

@@ -77,7 +77,9 @@ fn the_work_survives_an_update_that_stops_and_is_repeated() {
     fs::write(folder.join("tools/watch"), "").expect("it can be written");
     assert_contains_all(&run_lab_expecting_refusal(2, &arguments(folder)), &["tools/watch"]);
     fs::remove_file(folder.join("tools/watch")).expect("it can be removed");
-    assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["work in kvraft"]);
+    // The first attempt has already replaced the edited file.
+    let expected = ["work in kvraft", "before-update/:\n  labrpc/src/lib.rs\n"];
+    assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &expected);
 
     assert_eq!(work(), before);
     assert_eq!(
