@@ -60,7 +60,10 @@ pub(crate) fn read_report<T: DeserializeOwned>(file: &Path, hint: &str) -> Resul
 pub(crate) fn write_fingerprints(files: &Files, out: &Path) -> io::Result<()> {
     let hashes: BTreeMap<String, String> =
         files.iter().map(|(path, bytes)| (path.display().to_string(), hash(bytes))).collect();
-    replace(&out.join("fingerprint.json"), &serde_json::to_vec_pretty(&hashes)?)
+    replace(
+        &out.join(xtask::result_files::FINGERPRINT_REPORT),
+        &serde_json::to_vec_pretty(&hashes)?,
+    )
 }
 
 /// Returns a short hash that identifies this version of the files.

@@ -18,7 +18,7 @@ use runner::{
     signals::TerminationSignals,
 };
 use tokio::sync::oneshot;
-use xtask::earlier_results::EarlierResults;
+use xtask::{earlier_results::EarlierResults, results_lock::ResultsLock};
 
 use crate::{
     DEFAULT_BUILD_CACHE, all_test_cases, cpu_core_count, create_runtime, duration, files,
@@ -63,6 +63,7 @@ pub(super) struct Invocation<'a> {
     labs: Vec<Lab>,
     workspace: PathBuf,
     out: PathBuf,
+    _lock: ResultsLock,
     upload: SubmittedFolderOrArchive,
     student_files: StudentFileRules,
 }
@@ -120,16 +121,19 @@ impl SubmittedFolderOrArchive {
     }
 }
 
-/// Creates the folder for the reports and checks that it is writable.
-fn prepare_output_folder(out: &Path) -> Result<()> {
+/// Creates and locks the folder for the reports, and checks that they can be written.
+fn claim_output_folder(out: &Path, with_fingerprints: bool) -> Result<ResultsLock> {
     if out.is_file() {
         bail!("this is a file, but a folder is needed");
     }
-    if let Some(file) = report::unrelated_file_that_would_be_overwritten(out) {
+    fs::create_dir_all(out)?;
+    let lock = ResultsLock::acquire(out)?;
+    if let Some(file) = report::foreign_file_in_the_way(out, with_fingerprints) {
+        let file = file.strip_prefix(out).unwrap_or(&file).display();
         bail!("it contains a {file} that `lab grade` did not write; choose another folder");
     }
-    let trial = fs::create_dir_all(out).and_then(|()| tempfile::tempfile_in(out));
-    Ok(trial.map(drop)?)
+    tempfile::tempfile_in(out)?;
+    Ok(lock)
 }
 
 impl<'a> Invocation<'a> {
@@ -153,14 +157,15 @@ impl<'a> Invocation<'a> {
         let policy = source.plan(&all_test_cases(&workspace, needed)?, &options.lab, &found)?;
         student_files.crates = policy.crates.clone();
         let out = options.out.clone().unwrap_or_default();
-        prepare_output_folder(&out).map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
-        Ok(Self { options, policy, labs, workspace, out, upload, student_files })
+        let _lock = claim_output_folder(&out, options.fingerprint)
+            .map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
+        Ok(Self { options, policy, labs, workspace, out, _lock, upload, student_files })
     }
 
     /// Grades, writes the reports, and returns the exit code.
     pub(super) fn run(&self) -> io::Result<u8> {
         let Self { options, labs, workspace, student_files, .. } = self;
-        EarlierResults::find(None, &self.out).remove()?;
+        EarlierResults::find(None, &self.out).withdraw()?;
         // `lab grade-all` prints the warnings itself, and a student cannot act on them.
         if !options.tied && options.student_workspace.is_none() {
             let has_penalty = self.policy.late_percent > 0.0;

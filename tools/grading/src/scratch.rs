@@ -15,6 +15,7 @@ use xtask::{
     cargo::Metadata,
     copy::is_framework_crate,
     files::{FolderSynchronizer, create_target_folder, list_files_to_copy},
+    fingerprints::ChangedPackages,
     object_files, reuse,
 };
 
@@ -90,7 +91,7 @@ impl ScratchWorkspace {
 
     /// Makes the workspace contain exactly these files. Returns whether any of them changed.
     pub(super) fn sync_workspace(&self, files: &Files) -> io::Result<bool> {
-        sync_folder(&self.workspace, files)
+        self.sync_folder(&self.workspace, files)
     }
 
     /// Makes the workspace for the tests contain exactly these files. Its `Cargo.lock` is kept,
@@ -101,7 +102,7 @@ impl ScratchWorkspace {
         if let Ok(written) = fs::read(self.judge.join(lock)) {
             files.insert(lock.into(), written);
         }
-        if !sync_folder(&self.judge, &files)? {
+        if !self.sync_folder(&self.judge, &files)? {
             return Ok(());
         }
         // Both workspaces share the compiled framework, which newer files would make outdated.
@@ -114,6 +115,17 @@ impl ScratchWorkspace {
             }
         }
         Ok(())
+    }
+
+    /// Makes a folder contain exactly these files, by writing changed files and removing extra
+    /// ones. Returns whether anything changed.
+    fn sync_folder(&self, workspace: &Path, files: &Files) -> io::Result<bool> {
+        let mut mirror = FolderSynchronizer::new(workspace);
+        files.iter().try_for_each(|(path, bytes)| mirror.write(path, bytes))?;
+        let changed = mirror.finish()?;
+        // If the clock has been set back, Cargo would keep the crates of the last submission.
+        ChangedPackages::containing(workspace, &changed).invalidate(workspace, &self.target)?;
+        Ok(!changed.is_empty())
     }
 }
 
@@ -133,14 +145,6 @@ pub(super) const TARGET_FOLDER: &str = "target";
 const BUILT_MARKER_FILE: &str = "built";
 /// The lock file, which also identifies a folder as a cache.
 const LOCK_FILE: &str = "lock";
-
-/// Makes a folder contain exactly these files, by writing changed files and removing extra ones.
-/// Returns whether anything changed.
-fn sync_folder(workspace: &Path, files: &Files) -> io::Result<bool> {
-    let mut mirror = FolderSynchronizer::new(workspace);
-    files.iter().try_for_each(|(path, bytes)| mirror.write(path, bytes))?;
-    mirror.finish()
-}
 
 /// Reads the original files of the workspace.
 pub(super) fn read_original_files(workspace: &Path) -> io::Result<Files> {
@@ -213,6 +217,30 @@ mod tests {
             .and_then(|file| file.modified())
             .expect("it is there");
         assert_eq!(now, kept, "an unchanged file must keep its modification time");
+    }
+
+    /// If the clock has been set back, the last submission's crate seems newer than the next one's
+    /// sources.
+    #[test]
+    fn a_changed_file_outdates_a_crate_that_is_dated_in_the_future() {
+        let dir = tempfile::tempdir().expect("a temporary folder can be made");
+        let scratch = ScratchWorkspace::open(dir.path()).expect("it is free");
+        let sync = |source: &str| {
+            let manifest = ("raft/Cargo.toml".into(), "[package]\nname = \"raft\"".into());
+            let files = Files::from([manifest, ("raft/src/lib.rs".into(), source.into())]);
+            scratch.sync_workspace(&files).expect("it can be written");
+        };
+        sync("first");
+        let dep_info = scratch.target.join("grade/.fingerprint/raft-0123/dep-lib-raft");
+        for folder in [dep_info.with_file_name(""), scratch.target.join("grade/build")] {
+            fs::create_dir_all(folder).expect("it can be made");
+        }
+        let future = std::time::SystemTime::now() + std::time::Duration::from_secs(3600);
+        File::create(&dep_info).and_then(|file| file.set_modified(future)).expect("it is ours");
+        sync("first");
+        assert!(dep_info.exists());
+        sync("second");
+        assert!(!dep_info.exists());
     }
 
     /// Lab 1 needs no workspace for the tests, so that one may be written long after the other.

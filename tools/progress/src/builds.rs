@@ -115,6 +115,12 @@ impl BuildStart {
         changed
     }
 
+    /// Returns whether `time` is between the start of the build and now. A time in the future is
+    /// from before the clock was set back.
+    fn is_during_build(&self, time: Time) -> bool {
+        time > self.time && Self::now(&self.root).ok().is_none_or(|now| time <= now.time)
+    }
+
     /// Fails with the path of a source that has changed during the build.
     fn record_program(&self, folder: &Path, name: &str) -> Result<(), PathBuf> {
         let program = Stamp::of_program(&folder.join(name));
@@ -135,7 +141,7 @@ impl BuildStart {
         for file in files {
             let path = file.to_string_lossy();
             let source = Source::read(&self.root.join(&file), known.get(&*path));
-            if source.stamp.changed > self.time && path != LOCK_FILE {
+            if self.is_during_build(source.stamp.changed) && path != LOCK_FILE {
                 return Err(file);
             }
             text += &format!("{} {} {path}\n", source.stamp, source.content);
@@ -143,7 +149,7 @@ impl BuildStart {
         // Moving a folder changes none of its files, and only the second of its own times.
         let was_moved = |path: &PathBuf| {
             let Stamp { modified, changed, .. } = Stamp::of(&self.root.join(path));
-            path.is_relative() && changed > self.time.max(modified)
+            path.is_relative() && changed > modified && self.is_during_build(changed)
         };
         if let Some(moved) = folders.into_iter().find(was_moved) {
             return Err(moved);

@@ -14,7 +14,7 @@ use tokio::{process::Command, task::spawn_blocking};
 use xtask::{
     cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
     compiler_warnings,
-    failed_build::{FailedBuild, errors_since},
+    failed_build::{FailedBuild, describe_full_disk, errors_since},
     freshness, grading_warnings, labs,
     recording::Recording,
 };
@@ -206,7 +206,10 @@ async fn build_and_advise(
         grading_warnings::find(root, &labs::learners_labs_used_by(root, programs), &cache)
     } else {
         let errors = errors_since(&workspace.build_dir, started);
-        FailedBuild { root, programs, replaced: &[], errors }.explain(&cache)
+        match describe_full_disk(&workspace.build_dir, &errors) {
+            Some(problem) => vec![format!("error: {problem}")],
+            None => FailedBuild { root, programs, replaced: &[], errors }.explain(&cache),
+        }
     };
     lines.iter().for_each(|line| print_note(line));
     Ok(messages)

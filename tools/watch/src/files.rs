@@ -1,13 +1,14 @@
 //! Notices when a source file is saved.
 //!
-//! This compares modification times, because the kernel sends no change events for folders that are
+//! This compares the times of the files, because the kernel sends no change events for folders that are
 //! shared with a host, such as `/mnt/c` in WSL or a bind mount of Docker Desktop.
 
 use std::{
     collections::{BTreeMap, HashSet},
     fs, io,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
 use tokio::{task::spawn_blocking, time::sleep};
@@ -23,8 +24,30 @@ const SCAN_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// The kinds of file that a build reads.
 const SOURCE_FILE_EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
 
-/// The modification time and length of every source file.
-type SourceFileMetadata = BTreeMap<PathBuf, (SystemTime, u64)>;
+/// The stamp of every source file.
+type SourceFileMetadata = BTreeMap<PathBuf, Stamp>;
+
+/// Identifies one version of a file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Stamp {
+    bytes: u64,
+    modified: (i64, i64),
+    /// The inode change time and the inode number reveal a file that has arrived with the size and
+    /// the modification time of its predecessor.
+    changed: (i64, i64),
+    inode: u64,
+}
+
+impl Stamp {
+    fn of(file: &fs::Metadata) -> Self {
+        Self {
+            bytes: file.len(),
+            modified: (file.mtime(), file.mtime_nsec()),
+            changed: (file.ctime(), file.ctime_nsec()),
+            inode: file.ino(),
+        }
+    }
+}
 
 /// Watches the sources of a workspace.
 pub struct SourceWatcher {
@@ -97,9 +120,8 @@ fn scan(root: &Path) -> SourceFileMetadata {
             } else if path.extension().is_some_and(|extension| {
                 SOURCE_FILE_EXTENSIONS.iter().any(|known| extension == *known)
             }) && let Ok(file) = fs::metadata(&path)
-                && let Ok(modified) = file.modified()
             {
-                files.insert(path, (modified, file.len()));
+                files.insert(path, Stamp::of(&file));
             }
         }
     }
@@ -132,6 +154,20 @@ mod tests {
         assert_eq!(next().await, None);
         fs::remove_file(&file).expect("it can be removed");
         assert_eq!(next().await, Some(file));
+    }
+
+    #[test]
+    fn a_file_that_arrives_with_the_same_size_and_time_is_a_change() {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let [file, other] = ["rules.rs", "rules.rs.bak"].map(|name| folder.path().join(name));
+        for (path, text) in [(&file, "one"), (&other, "two")] {
+            fs::write(path, text).expect("it can be written");
+            let opened = fs::File::open(path).expect("it exists");
+            opened.set_modified(std::time::UNIX_EPOCH).expect("it can be dated");
+        }
+        let before = scan(folder.path());
+        fs::rename(other, &file).expect("it can be moved");
+        assert_eq!(first_difference(&before, &scan(folder.path())), Some(file));
     }
 
     #[test]

@@ -19,6 +19,7 @@ use std::{
 
 use crate::{
     files::{self, FolderSynchronizer, OriginalPathByCopyPath},
+    fingerprints::ChangedPackages,
     freshness::hash_of,
     old_layouts,
 };
@@ -176,7 +177,7 @@ impl WorkspaceCopy {
 
     /// Writes the copy into `folder`. `read` returns the content of an original, and may change it.
     ///
-    /// `tag` must differ between copies that share a build directory; see the
+    /// `tag` must differ between the copies that are built in `build_dir`; see the
     /// [module's documentation](self).
     ///
     /// # Errors
@@ -184,6 +185,7 @@ impl WorkspaceCopy {
     pub fn write(
         &self,
         folder: &Path,
+        build_dir: &Path,
         tag: &str,
         read: &dyn Fn(&Path) -> io::Result<Vec<u8>>,
     ) -> io::Result<()> {
@@ -209,7 +211,10 @@ impl WorkspaceCopy {
         for (name, text) in self.generated.iter().chain(&marker_crate_files(tag)) {
             mirror.write(name, text.as_bytes())?;
         }
-        mirror.finish().map(drop)
+        let mut changed = mirror.finish()?;
+        // A linked crate is compiled for the original too, whose own record covers it.
+        changed.retain(|path| !path.is_symlink());
+        ChangedPackages::containing(folder, &changed).invalidate(folder, build_dir)
     }
 
     /// Returns the folders of the crates that may be linked and that `read` does not change.

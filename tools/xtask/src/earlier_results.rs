@@ -1,7 +1,8 @@
-//! Removes the results of an earlier hand-in or grading, which could be mistaken for those of a
-//! later one that has failed or was interrupted.
+//! Withdraws the results of an earlier hand-in or grading, which could be mistaken for those of a
+//! later one that has failed or was interrupted. Reports are removed. An archive is only renamed,
+//! because it may be the last copy of the work.
 //!
-//! `lab hand-in` and `lab grade` remove them as soon as they have checked their options. But `make`
+//! `lab hand-in` and `lab grade` do this as soon as they have checked their options. But `make`
 //! must build these programs first, and cannot tell whether the options are valid. So it hides the
 //! results during the build, and puts them back only if the build succeeds.
 
@@ -10,29 +11,20 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{assignment::Assignment, original_files::read_text};
+use crate::{
+    assignment::Assignment,
+    original_files::read_text,
+    result_files::{ReportFiles, STUDENT_FOLDER, is_our_archive},
+};
 
 /// The default folder for the results of a hand-in.
 pub const HAND_IN_FOLDER: &str = "hand-in";
 /// The subfolder for the reports of a hand-in.
 pub const REPORTS_FOLDER: &str = "reports";
-/// The subfolder in which the results are hidden during a build.
+/// The subfolder in which the reports are hidden during a build.
 const HIDDEN_FOLDER: &str = ".lab-outdated";
-/// The subfolder of the reports with the student's page.
-const STUDENT_FOLDER: &str = "for-students";
-/// The reports that every grading writes. The last ones identify a folder as ours, so they must be
-/// removed last.
-const REPORTS: [&str; 9] = [
-    "grade.json",
-    "results.json",
-    "junit.xml",
-    "results.csv",
-    "summary.md",
-    "official.txt",
-    "for-students/grade.html",
-    "results.jsonl",
-    "classroom.json",
-];
+/// The extension that is added to the name of an earlier archive.
+const OUTDATED_EXTENSION: &str = "outdated";
 
 /// Returns the file name of an assignment's archive.
 pub fn archive_name(assignment: &Assignment) -> String {
@@ -51,6 +43,17 @@ pub fn labs_in_policy(file: &Path) -> Vec<String> {
     list.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
 
+/// Returns a file of the user that a new `archive` would overwrite, or that moving the earlier
+/// archive aside would overwrite.
+pub fn foreign_file_in_way_of(archive: &Path) -> Option<PathBuf> {
+    let files = [archive.to_owned(), outdated_path(archive)];
+    files.into_iter().find(|file| file.exists() && !is_our_archive(file))
+}
+
+fn outdated_path(archive: &Path) -> PathBuf {
+    archive.with_added_extension(OUTDATED_EXTENSION)
+}
+
 /// An archive and reports that our programs have written.
 #[derive(Debug)]
 pub struct EarlierResults {
@@ -63,20 +66,25 @@ impl EarlierResults {
     /// Finds the `archive` and the reports in `reports_folder`. It ignores the files of other
     /// programs, even if they have the same names.
     pub fn find(archive: Option<&Path>, reports_folder: &Path) -> Self {
+        let can_be_moved = |file: &&Path| file.exists() && foreign_file_in_way_of(file).is_none();
         Self {
-            archive: archive.filter(|file| is_our_archive(file)).map(Path::to_owned),
+            archive: archive.filter(can_be_moved).map(Path::to_owned),
             reports_folder: reports_folder.to_owned(),
-            reports: find_reports(reports_folder),
+            reports: ReportFiles::find(reports_folder).ours,
         }
     }
 
-    /// Removes the results.
+    /// Removes the reports, and moves the archive aside in place of the one before it.
     ///
     /// # Errors
-    /// Fails if a file cannot be removed.
-    pub fn remove(&self) -> io::Result<()> {
-        for file in self.files().filter(|file| file.exists()) {
-            fs::remove_file(file).map_err(|error| {
+    /// Fails if a file cannot be moved or removed.
+    pub fn withdraw(&self) -> io::Result<()> {
+        for file in self.archive.iter().chain(&self.reports).filter(|file| file.exists()) {
+            let withdrawn = match self.archive.as_ref() == Some(file) {
+                true => fs::rename(file, outdated_path(file)),
+                false => fs::remove_file(file),
+            };
+            withdrawn.map_err(|error| {
                 let problem = format!("the outdated {} cannot be removed: {error}", file.display());
                 io::Error::new(error.kind(), problem)
             })?;
@@ -88,30 +96,29 @@ impl EarlierResults {
         Ok(())
     }
 
-    /// Returns a line that says what [`Self::remove`] has removed, unless that is nothing.
-    pub fn describe_removal(&self) -> Option<String> {
-        let reports = format!("the reports in {}", self.reports_folder.display());
-        let archive = self.archive.iter().map(|file| file.display().to_string());
-        let all: Vec<_> = archive.chain((!self.reports.is_empty()).then_some(reports)).collect();
-        (!all.is_empty()).then(|| format!("removed from an earlier run: {}", all.join(" and ")))
+    /// Returns a line that says what [`Self::withdraw`] has done, unless that is nothing.
+    pub fn describe_withdrawal(&self) -> Option<String> {
+        let moved =
+            |file| format!("moved the earlier archive to {}", outdated_path(file).display());
+        let removed = format!("removed the earlier reports in {}", self.reports_folder.display());
+        let archive = self.archive.as_deref().map(moved).into_iter();
+        let all: Vec<_> = archive.chain((!self.reports.is_empty()).then_some(removed)).collect();
+        (!all.is_empty()).then(|| all.join(", and "))
     }
 
-    /// Hides the results in a subfolder of `out` while `build` runs, and returns its result. If
-    /// this process is killed meanwhile, they stay hidden until the next call deletes them.
+    /// Moves the archive aside and hides the reports in a subfolder while `build` runs,
+    /// and returns its result. If this process is killed meanwhile, the next call deletes the
+    /// hidden reports.
     ///
-    /// They are put back if `keep` accepts the result. Otherwise the caller must call
-    /// [`Self::remove`], which reports any file that could not be moved.
-    pub fn hide_during<T>(
-        &self,
-        out: &Path,
-        build: impl FnOnce() -> T,
-        keep: impl FnOnce(&T) -> bool,
-    ) -> T {
-        let folder = out.join(HIDDEN_FOLDER);
+    /// The files are put back if `keep` accepts the result. Otherwise the caller must call
+    /// [`Self::withdraw`], which reports any file that could not be moved.
+    pub fn hide_during<T>(&self, build: impl FnOnce() -> T, keep: impl FnOnce(&T) -> bool) -> T {
+        let folder = self.reports_folder.join(HIDDEN_FOLDER);
         fs::remove_dir_all(&folder).ok();
         fs::create_dir(&folder).ok();
-        let places =
-            self.files().zip(0..).map(|(file, index)| (file, folder.join(index.to_string())));
+        let archive = self.archive.iter().map(|file| (file, outdated_path(file)));
+        let hidden = (0..).map(|index: usize| folder.join(index.to_string()));
+        let places = archive.chain(self.reports.iter().zip(hidden));
         let moved: Vec<_> =
             places.filter(|(file, place)| fs::rename(file, place).is_ok()).collect();
         let result = build();
@@ -123,38 +130,4 @@ impl EarlierResults {
         fs::remove_dir_all(&folder).ok();
         result
     }
-
-    fn files(&self) -> impl Iterator<Item = &PathBuf> {
-        self.archive.iter().chain(&self.reports)
-    }
-}
-
-/// Returns the reports in a folder, if `lab grade` has written them.
-fn find_reports(folder: &Path) -> Vec<PathBuf> {
-    let text_of = |name: &str| read_text(&folder.join(name));
-    let grade = text_of("grade.json");
-    let is_ours = text_of("results.jsonl").starts_with("{\"grade\":")
-        || grade.starts_with("{\n  \"submission\":") && grade.contains("\"wall_seconds\":");
-    if !is_ours {
-        return Vec::new();
-    }
-    let is_optional_report = |name: &String| {
-        grade.contains(&format!("\"picture\": \"{name}\""))
-            || name == "fingerprint.json" && text_of(name).contains(".rs\": \"")
-    };
-    let names = file_names(folder).filter(is_optional_report).chain(REPORTS.map(str::to_owned));
-    names.map(|name| folder.join(name)).filter(|file| file.is_file()).collect()
-}
-
-/// Returns whether `lab hand-in` has written this file. Unlike other programs, it dates the files
-/// in a zip archive at the start of 1980.
-fn is_our_archive(file: &Path) -> bool {
-    let mut header = [0; 14];
-    let read = fs::File::open(file).and_then(|mut it| io::Read::read_exact(&mut it, &mut header));
-    read.is_ok() && header.starts_with(b"PK\x03\x04") && header.ends_with(&[0, 0, 0x21, 0])
-}
-
-fn file_names(folder: &Path) -> impl Iterator<Item = String> + use<> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.filter_map(|entry| entry.file_name().into_string().ok())
 }

@@ -6,7 +6,7 @@
 
 mod errors;
 
-use std::path::Path;
+use std::{fs, io::ErrorKind, path::Path};
 
 use course::Lab;
 
@@ -22,6 +22,10 @@ use crate::{
 
 /// The number of characters that are repeated of a message or a type, which may be very long.
 const REPEATED_CHARS_MAX: usize = 240;
+
+/// A disk with less room than this counts as full. A compiler that fails removes its unfinished
+/// files, so some room is usually left.
+const FREE_BYTES_MIN: usize = 64 << 20;
 
 /// A build that has failed.
 #[derive(Debug)]
@@ -85,6 +89,26 @@ impl FailedBuild<'_> {
         let uses_internals = labs.iter().any(|earlier| earlier.known_to.contains(&lab.suite));
         (!labs.is_empty()).then_some(Mismatch { error, labs, uses_internals })
     }
+}
+
+/// Returns the cause of a failed build and its fix, if the compiler has found no `errors` in the
+/// code, and the disk or the quota of `build_dir` is nearly exhausted.
+pub fn describe_full_disk(build_dir: &Path, errors: &[CompilerError]) -> Option<String> {
+    if !errors.is_empty() {
+        return None;
+    }
+    let probe = build_dir.join(format!(".space-{}", std::process::id()));
+    let written = fs::write(&probe, vec![0; FREE_BYTES_MIN]);
+    fs::remove_file(probe).ok();
+    let is_full =
+        matches!(written.err()?.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded);
+    is_full.then(|| {
+        format!(
+            "the disk is full, so nothing can be built in {}\n\
+             fix: free some space, and run the same command again",
+            build_dir.display()
+        )
+    })
 }
 
 /// Repeats an error. If a future is not `Send`, also says why, because the compiler locates that

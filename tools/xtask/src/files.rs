@@ -130,13 +130,13 @@ pub fn list_files_to_copy(
 pub struct FolderSynchronizer {
     folder: PathBuf,
     written: HashSet<PathBuf>,
-    changed: bool,
+    changed: Vec<PathBuf>,
 }
 
 impl FolderSynchronizer {
     /// Starts to update `folder`, which need not exist.
     pub fn new(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), written: HashSet::new(), changed: false }
+        Self { folder: folder.to_owned(), written: HashSet::new(), changed: Vec::new() }
     }
 
     /// Gives the file `name` this content. A script becomes executable.
@@ -147,7 +147,7 @@ impl FolderSynchronizer {
         let path = self.folder.join(name);
         self.remove_symlinks_in_path(name)?;
         if fs::read(&path).ok().as_deref() != Some(content) {
-            self.changed = true;
+            self.changed.push(path.clone());
             // An earlier version may have had a folder in place of a file, or the reverse.
             if path.is_dir() {
                 fs::remove_dir_all(&path)?;
@@ -173,7 +173,7 @@ impl FolderSynchronizer {
         let path = self.folder.join(name);
         self.remove_symlinks_in_path(name.parent().unwrap_or(Path::new("")))?;
         if fs::read_link(&path).ok().as_deref() != Some(target) {
-            self.changed = true;
+            self.changed.push(path.clone());
             path.parent().map_or(Ok(()), fs::create_dir_all)?;
             let temporary = path.with_extension(format!("link-{}", std::process::id()));
             symlink(target, &temporary)?;
@@ -199,11 +199,11 @@ impl FolderSynchronizer {
         Ok(())
     }
 
-    /// Removes all other files and empty folders. Returns whether any write changed a file.
+    /// Removes all other files and empty folders. Returns the paths that have been changed.
     ///
     /// # Errors
     /// Fails if a file cannot be removed.
-    pub fn finish(self) -> io::Result<bool> {
+    pub fn finish(self) -> io::Result<Vec<PathBuf>> {
         self.remove_unwritten_files(&self.folder).map(|()| self.changed)
     }
 

@@ -1,25 +1,30 @@
-//! Makes cargo notice the changes to source files that their modification times hide.
+//! Makes the contents of the sources decide whether a compiled crate is up to date.
 //!
 //! Cargo compiles a crate again only if one of its files is newer than the crate's last build. It
-//! therefore misses a file that `mv`, `cp -p` or `tar` puts in place with an old time. It also
-//! confuses the crates of two workspaces that share a build directory.
+//! therefore misses a file that `mv`, `cp -p` or `tar` puts in place with an old time, and every
+//! edit after the clock has been set back. It also confuses the crates of two workspaces that share
+//! a build directory.
 //!
-//! So we keep a record of the sources in the build directory, and touch each file whose change
-//! cargo could miss. That works for every profile. A file that was saved in the ordinary way is not
-//! touched, because an editor would report a conflict.
+//! So we keep a record of the sources in the build directory. Before each build, the packages that
+//! differ from the record are [invalidated](ChangedPackages::invalidate).
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     fs::{self, File, TryLockError},
     hash::{DefaultHasher, Hash, Hasher},
     io::{self, Write},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     thread,
-    time::{Duration, SystemTime},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use crate::{cargo::Metadata, files, object_files};
+use crate::{
+    cargo::{Metadata, Package},
+    copy, files,
+    fingerprints::ChangedPackages,
+    object_files,
+};
 
 /// A time in nanoseconds since 1970.
 type Time = i128;
@@ -33,13 +38,13 @@ const CARGO_LOCK_FILES: [&str; 2] = [".cargo-lock", ".cargo-build-lock"];
 const LOCK_POLLS: u32 = 20;
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Touches the sources whose changes cargo could miss, and updates the record. Returns a lock that
+/// Invalidates the packages whose sources have changed, and updates the record. Returns a lock that
 /// keeps another workspace from doing the same during the caller's build.
 ///
 /// # Errors
-/// Fails if the record cannot be written, or if a file cannot be touched.
+/// Fails if the build directory cannot be written.
 pub fn reveal_hidden_changes(workspace: &Metadata) -> io::Result<Option<File>> {
-    // A `WorkspaceCopy` gives new times to its files, and new identities to its crates.
+    // A `WorkspaceCopy` invalidates what it writes, and gives new identities to its crates.
     if workspace.packages.iter().any(|package| package.name == "workspace-copy-marker") {
         return Ok(None);
     }
@@ -51,15 +56,19 @@ pub fn reveal_hidden_changes(workspace: &Metadata) -> io::Result<Option<File>> {
     lock.lock().ok();
     // Every build passes through here, and holds the lock.
     object_files::remove_outdated(&workspace.build_dir);
-    let mut text = format!("{}\n", hash_of(&workspace.root));
-    for mut source in scan_sources(workspace) {
-        if source.is_change_hidden {
-            source.touch().map_err(|error| {
-                io::Error::other(format!("cannot touch {}: {error}", source.path.display()))
-            })?;
+    let (mut text, mut changed) =
+        (format!("{}\n", hash_of(&workspace.root)), ChangedPackages::default());
+    for source in scan_sources(workspace) {
+        if source.has_changed {
+            changed.add(&source.package.name, source.modified());
         }
         let Stamp { modified, arrived, content } = source.stamp;
         text += &format!("{} {modified} {arrived} {content}\n", hash_of(source.path.as_os_str()));
+    }
+    if !changed.is_empty() {
+        // A cargo that is still running may have read the earlier sources.
+        cargo_locks(&workspace.build_dir).for_each(|lock| drop(lock.lock()));
+        changed.invalidate(&workspace.root, &workspace.build_dir)?;
     }
     let temporary = path.with_extension("new");
     let mut file = File::create(&temporary)?;
@@ -73,13 +82,13 @@ pub fn reveal_hidden_changes(workspace: &Metadata) -> io::Result<Option<File>> {
 /// Prints a line if another build holds our lock or cargo's for more than a moment. Cargo would
 /// say so itself, but not with `--quiet`.
 fn announce_wait_for_other_build(our_lock: &File, build_dir: &Path) {
-    let cargos = CARGO_LOCK_FILES.map(|name| File::open(build_dir.join("debug").join(name)));
+    let cargos: Vec<_> = cargo_locks(build_dir).collect();
     let is_held = |lock: &File| match lock.try_lock() {
         Ok(()) => lock.unlock().is_err(),
         Err(error) => matches!(error, TryLockError::WouldBlock),
     };
     for _ in 0..LOCK_POLLS {
-        if !cargos.iter().flatten().chain([our_lock]).any(is_held) {
+        if !cargos.iter().chain([our_lock]).any(is_held) {
             return;
         }
         thread::sleep(LOCK_POLL_INTERVAL);
@@ -89,8 +98,13 @@ fn announce_wait_for_other_build(our_lock: &File, build_dir: &Path) {
     writeln!(io::stderr(), "{note}").ok();
 }
 
-/// Calls [`reveal_hidden_changes`]. A failure is only a warning, so that a workspace with read-only
-/// sources can still be built.
+/// Opens the files that cargo locks during a build in the profile `dev`.
+fn cargo_locks(build_dir: &Path) -> impl Iterator<Item = File> {
+    CARGO_LOCK_FILES.iter().filter_map(|name| File::open(build_dir.join("debug").join(name)).ok())
+}
+
+/// Calls [`reveal_hidden_changes`]. A failure is only a warning, because cargo explains better why
+/// the build directory cannot be written.
 pub fn reveal_or_warn(workspace: &Metadata) -> Option<File> {
     reveal_hidden_changes(workspace).unwrap_or_else(|error| {
         let warning = "warning: cargo may run outdated code until you run `cargo clean`";
@@ -99,10 +113,10 @@ pub fn reveal_or_warn(workspace: &Metadata) -> Option<File> {
     })
 }
 
-/// Returns the sources whose changes cargo could miss, without touching them.
-pub(crate) fn files_with_hidden_changes(workspace: &Metadata) -> Vec<PathBuf> {
-    let sources = scan_sources(workspace).into_iter();
-    sources.filter(|source| source.is_change_hidden).map(|source| source.path).collect()
+/// Returns the names of the packages whose compiled crates may be outdated.
+pub(crate) fn changed_packages(workspace: &Metadata) -> HashSet<&str> {
+    let changed = scan_sources(workspace).into_iter().filter(|source| source.has_changed);
+    changed.map(|source| &*source.package.name).collect()
 }
 
 /// Identifies one version of a file.
@@ -116,24 +130,22 @@ struct Stamp {
     content: u64,
 }
 
-struct Source {
+struct Source<'a> {
+    package: &'a Package,
     path: PathBuf,
     stamp: Stamp,
-    is_change_hidden: bool,
+    /// Whether cargo may have compiled another version of the file.
+    has_changed: bool,
 }
 
-impl Source {
-    fn touch(&mut self) -> io::Result<()> {
-        let file = File::open(&self.path)?;
-        file.set_modified(SystemTime::now())?;
-        (self.stamp.modified, self.stamp.arrived) = modified_and_changed(&file.metadata()?);
-        Ok(())
+impl Source<'_> {
+    fn modified(&self) -> SystemTime {
+        UNIX_EPOCH + Duration::from_nanos(self.stamp.modified.try_into().unwrap_or(0))
     }
 }
 
 /// The sources of the previous build.
 struct Record {
-    written: Time,
     /// A hash of the workspace's path.
     workspace: u64,
     /// The stamp of each file, by the hash of its path.
@@ -153,18 +165,16 @@ impl Record {
             };
             stamps.insert(file.parse().ok()?, stamp);
         }
-        Some(Self { written: times_of(path)?.0, workspace, stamps })
+        Some(Self { workspace, stamps })
     }
 }
 
-/// Returns the path of the record. Workspaces of earlier releases may share the build directory,
-/// so its name must stay as it is.
 fn record_path(workspace: &Metadata) -> PathBuf {
     workspace.build_dir.join(".sources-0-1-0")
 }
 
 /// Compares the files of all packages with the record.
-fn scan_sources(workspace: &Metadata) -> Vec<Source> {
+fn scan_sources(workspace: &Metadata) -> Vec<Source<'_>> {
     let record = Record::read(&record_path(workspace));
     let first_build = record.is_none().then(|| time_of_first_build(&workspace.build_dir)).flatten();
     // If the record itself was moved or restored, as in a container image or a cache, then so was
@@ -172,36 +182,41 @@ fn scan_sources(workspace: &Metadata) -> Vec<Source> {
     let was_restored =
         times_of(&record_path(workspace)).is_some_and(|(modified, changed)| changed > modified);
     let root = hash_of(&workspace.root);
-    let examine = |(path, modified, arrived): (PathBuf, Time, Time)| {
-        let known =
-            record.as_ref().and_then(|record| record.stamps.get(&hash_of(path.as_os_str())));
-        let content = match known {
-            Some(known) if (known.modified, known.arrived) == (modified, arrived) => known.content,
-            _ => hash_of(&fs::read(&path).ok()?),
-        };
-        let stamp = Stamp { modified, arrived, content };
-        let is_unchanged = known.is_some_and(|known| {
-            known.content == content && (was_restored || arrived <= known.arrived)
-        });
-        let is_backdated = arrived > modified + SAVE_NANOS_MAX;
-        let is_change_hidden = match &record {
-            Some(record) if record.workspace != root => true,
-            Some(record) => !is_unchanged && (is_backdated || modified < record.written),
-            None => is_backdated && first_build.is_some_and(|built| arrived > built),
-        };
-        Some(Source { path, stamp, is_change_hidden })
-    };
-    list_sources(workspace).into_iter().filter_map(examine).collect()
+    let mut sources = Vec::new();
+    for package in &workspace.packages {
+        let folder = package.folder.strip_prefix(&workspace.root);
+        let is_framework = folder.is_ok_and(copy::is_framework_crate);
+        for (path, modified, arrived) in list_sources(package, &workspace.root) {
+            let known = record.as_ref().and_then(|it| it.stamps.get(&hash_of(path.as_os_str())));
+            let unread = known.filter(|it| (it.modified, it.arrived) == (modified, arrived));
+            let read = || fs::read(&path).ok().map(|bytes| hash_of(&bytes));
+            let Some(content) = unread.map(|known| known.content).or_else(read) else { continue };
+            // A file that was written again may have had other contents when plain cargo read it.
+            let is_unchanged = known.is_some_and(|known| {
+                let is_untouched = modified == known.modified && arrived <= known.arrived;
+                known.content == content && (was_restored || is_untouched)
+            });
+            let has_changed = match (&record, first_build) {
+                (Some(record), _) => record.workspace != root || !is_unchanged,
+                // Only plain cargo has built here. Compiling the framework again would take a
+                // minute, so it is trusted unless a file has since arrived with an old time.
+                (None, Some(built)) => {
+                    !is_framework || arrived > built.max(modified + SAVE_NANOS_MAX)
+                }
+                (None, None) => false,
+            };
+            let stamp = Stamp { modified, arrived, content };
+            sources.push(Source { package, path, stamp, has_changed });
+        }
+    }
+    sources
 }
 
-/// Returns the files of all packages, each with its times of modification and arrival. Files that
+/// Returns the files of a package, each with its times of modification and arrival. Files that
 /// cannot be examined are left out, because cargo reports them if it needs them.
-fn list_sources(workspace: &Metadata) -> Vec<(PathBuf, Time, Time)> {
-    let folders = workspace.packages.iter().map(|package| {
-        let is_root = package.folder == workspace.root;
-        (if is_root { package.folder.join("src") } else { package.folder.clone() }, 0)
-    });
-    let (mut folders, mut sources): (Vec<(PathBuf, Time)>, _) = (folders.collect(), Vec::new());
+fn list_sources(package: &Package, root: &Path) -> Vec<(PathBuf, Time, Time)> {
+    let top = if package.folder == root { root.join("src") } else { package.folder.clone() };
+    let (mut folders, mut sources) = (vec![(top, 0)], Vec::new());
     while let Some((folder, moved_with_parent)) = folders.pop() {
         // Changing a folder's entries sets both of its times, but moving it sets only the second.
         let moved = times_of(&folder).filter(|(modified, changed)| changed > modified);

@@ -126,11 +126,10 @@ fn third_party_names(lock: &str) -> HashSet<String> {
 /// name, with hyphens replaced by underscores, and its folder within the workspace. Leaves out
 /// a package whose compiled crate may be outdated although cargo would accept it.
 fn framework_packages(workspace: &Metadata) -> Vec<(String, PathBuf)> {
-    let changed = freshness::files_with_hidden_changes(workspace);
+    let changed = freshness::changed_packages(workspace);
     let packages = workspace.packages.iter().filter_map(|package| {
         let folder = package.folder.strip_prefix(&workspace.root).ok()?;
-        let is_outdated = changed.iter().any(|file| file.starts_with(&package.folder));
-        (copy::is_framework_crate(folder) && !is_outdated)
+        (copy::is_framework_crate(folder) && !changed.contains(&*package.name))
             .then(|| (package.name.replace('-', "_"), folder.into()))
     });
     packages.collect()

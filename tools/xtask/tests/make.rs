@@ -16,7 +16,7 @@ use std::{
 
 use progress::{Build, CodeVersion, TestRecord};
 use tempfile::TempDir;
-use xtask::{files, grading_warnings, reuse, targets};
+use xtask::{files, grading_warnings, results_lock::ResultsLock, reuse, targets};
 
 const WORKSPACE_MANIFEST: &str = r#"[workspace]
 members = ["raft"]
@@ -589,7 +589,52 @@ fn sources_with_old_modification_times_are_built_in_every_profile() {
     workspace.assert_exit_code_and_output(0, release, "six in");
 }
 
-/// Touching a file needlessly would compile it again, and make an editor report a conflict.
+/// A command that dates cargo's records and programs in the future, as setting the clock back
+/// does.
+const SET_CLOCK_BACK: &str = "find target/debug -type f -exec touch -t 203701010000 {} +";
+
+#[test]
+fn an_edit_is_built_although_the_clock_has_been_set_back() {
+    for layout in ["", NEW_BUILD_LAYOUT_ENV] {
+        let workspace = Workspace::new();
+        let make = format!("{layout} make test-2A");
+        workspace.add_raft_crate("mine", "mine");
+        workspace.run_shell_command(0, &format!("{make} && {make} RAFT=mine && {SET_CLOCK_BACK}"));
+        workspace.add_raft_crate("mine", "yours");
+        workspace.assert_exit_code_and_output(0, &format!("{make} RAFT=mine"), "yours in");
+        workspace.write("raft/src/lib.rs", "this is not Rust");
+        workspace.assert_exit_code_and_output(2, &make, "could not compile `raft`");
+    }
+}
+
+/// Cargo compares the times of a program and of its dependencies if another build has compiled them.
+#[test]
+fn a_program_is_built_again_although_it_seems_newer_than_its_dependency() {
+    let workspace = Workspace::new();
+    workspace.write("src/bin/lab-hand-in.rs", FAKE_LAB_SOURCE);
+    let hand_in = "make hand-in ARGS=--only-archive";
+    workspace.run_shell_command(0, &format!("{hand_in} && {SET_CLOCK_BACK}"));
+    workspace.add_raft_crate("raft", "edited");
+    workspace.assert_exit_code_and_output(0, "make test-2A", "edited in");
+    workspace.assert_exit_code_and_output(0, hand_in, "edited in");
+}
+
+/// This cargo makes the file that the driver tries to write lead to a device that is always full.
+#[test]
+#[cfg(target_os = "linux")]
+fn a_build_that_fails_on_a_full_disk_says_so() {
+    let workspace = Workspace::new();
+    let cargo = format!(
+        "#!/bin/sh\n[ $1 = build ] || exec '{}' \"$@\"\nln -s /dev/full target/.space-$PPID\nexit 101",
+        env!("CARGO")
+    );
+    workspace.write("bin/cargo", &cargo);
+    let line = "chmod +x bin/cargo && PATH=\"$PWD/bin:$PATH\" make test-2A";
+    let printed = workspace.run_shell_command(2, line);
+    assert!(printed.contains("the disk is full") && printed.contains("Error 5"), "{printed}");
+}
+
+/// Touching a file would make an editor report a conflict.
 #[test]
 fn ordinary_edits_and_restored_workspaces_keep_their_modification_times() {
     let workspace = Workspace::new();
@@ -715,6 +760,9 @@ fn a_fresh_clone_hands_in_what_the_policy_names_or_else_the_last_lab_that_was_be
 /// The start of an archive of `lab hand-in`, whose files are all dated 1 January 1980.
 const OUR_ARCHIVE: &str = "PK\x03\x04\x14\0\0\0\x08\0\0\0\x21\0";
 
+/// The part of a student's page by which it is recognised.
+const OUR_PAGE: &str = "script-src 'unsafe-inline'; img-src data:\">";
+
 /// Returns a handout of Raft, with results of earlier calls and files of the learner in `out`.
 fn handout_with_earlier_results() -> Workspace {
     let workspace = handout_with_adapter("lab = '2'");
@@ -725,7 +773,7 @@ fn handout_with_earlier_results() -> Workspace {
     workspace.write("out/lab-2C.zip", OUR_ARCHIVE);
     workspace.write("out/lab-2D.zip", "PK, but packed by the learner");
     workspace.write("out/reports/results.jsonl", "{\"grade\":1}\n");
-    workspace.write("out/reports/for-students/grade.html", "12 of 12");
+    workspace.write("out/reports/for-students/grade.html", OUR_PAGE);
     workspace.write("out/reports/notes.txt", "mine");
     workspace
 }
@@ -747,13 +795,34 @@ fn a_failed_build_removes_only_the_results_of_its_own_hand_in() {
         workspace.run_shell_command(2, &format!("make hand-in OUT=out {usage_error}"));
         assert_eq!(visible_results(&workspace), all, "{usage_error}");
     }
-    let note = "removed from an earlier run: out/lab-2A-2B.zip and the reports in out/reports\n";
+    let note = "to out/lab-2A-2B.zip.outdated, and removed the earlier reports in out/reports\n";
     workspace.assert_exit_code_and_output(2, "make hand-in ARGS='--out out'", note);
     workspace.run_shell_command(2, "make hand-in OUT=out LAB=2D");
-    assert_eq!(visible_results(&workspace), "lab-2C.zip lab-2D.zip reports/notes.txt\n");
+    assert_eq!(
+        visible_results(&workspace),
+        "lab-2A-2B.zip.outdated lab-2C.zip lab-2D.zip reports/notes.txt\n"
+    );
     workspace.write("raft/Cargo.toml", "broken");
-    workspace.assert_exit_code_and_output(2, "make hand-in OUT=out LAB=2c", "out/lab-2C.zip\n");
-    assert_eq!(workspace.run_shell_command(0, "LC_ALL=C ls -A out"), "lab-2D.zip\nreports\n");
+    workspace.assert_exit_code_and_output(
+        2,
+        "make hand-in OUT=out LAB=2c",
+        "lab-2C.zip.outdated\n",
+    );
+    assert_eq!(workspace.run_shell_command(0, "ls -A out/reports"), "notes.txt\n");
+}
+
+#[test]
+fn a_second_command_for_the_same_folder_changes_nothing() {
+    let workspace = handout_with_earlier_results();
+    workspace.write("tools/staff/Cargo.toml", "");
+    // A failed build would withdraw the results.
+    workspace.write("raft/src/lib.rs", "broken");
+    let all = visible_results(&workspace);
+    for (folder, target) in [("out", "hand-in OUT=out"), ("out/reports", "grade OUT=out/reports")] {
+        let _lock = ResultsLock::acquire(&workspace.root.join(folder)).expect("it is free");
+        workspace.assert_exit_code_and_output(2, &format!("make {target}"), "another command");
+        assert_eq!(visible_results(&workspace), all);
+    }
 }
 
 #[test]
@@ -769,7 +838,10 @@ fn a_build_that_is_killed_leaves_no_earlier_result() {
         let line = format!("PATH=\"$PWD/bin:$PATH\" make {target}");
         workspace.assert_exit_code_and_output(2, &line, "Killed");
     }
-    assert_eq!(visible_results(&workspace), "lab-2A-2B.zip lab-2D.zip reports/notes.txt\n");
+    assert_eq!(
+        visible_results(&workspace),
+        "lab-2A-2B.zip lab-2C.zip.outdated lab-2D.zip reports/notes.txt\n"
+    );
 }
 
 /// Returns a learner's workspace of 2022 in which `make next LAB=2` has built its programs.

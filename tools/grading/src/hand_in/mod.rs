@@ -23,9 +23,12 @@ use runner::{
 };
 use xtask::{
     assignment::Assignment,
-    earlier_results::{EarlierResults, HAND_IN_FOLDER, REPORTS_FOLDER, archive_name},
+    earlier_results::{
+        EarlierResults, HAND_IN_FOLDER, REPORTS_FOLDER, archive_name, foreign_file_in_way_of,
+    },
     grading_warnings,
     original_files::HandoutVersions,
+    results_lock::ResultsLock,
     workspace::WorkspaceKind,
 };
 use zip::{ZipWriter, write::SimpleFileOptions};
@@ -35,7 +38,7 @@ use super::{
     invocation::Invocation,
     options,
     policy::{AllowedCrates, PolicySource, Scope},
-    report::{GRADE_JSON, STUDENT_PAGE_PATH},
+    report::{self, GRADE_JSON, STUDENT_PAGE_PATH},
     report_usage_error, scratch,
     student_files::StudentFileRules,
     submission::{Files, Submission, course},
@@ -63,7 +66,8 @@ Exit codes:
   0    the archive gets all points; with --only-archive, the course would accept it
   1    the archive loses points, or the course would refuse it; with --only-archive, also if your
        code may need changes to Cargo.toml, which grading ignores
-  2    usage error: the lab is not in this workspace, or the policy is invalid
+  2    usage error: the lab is not in this workspace, the policy is invalid, another command is
+       using the folder, or a file of your own is in the way
   5    the machine lacks something, or a file cannot be written; this is not your code's fault
   130  interrupted by Ctrl-C; the archive has been written";
 
@@ -119,8 +123,11 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     runner::usage::exit_if_dry_run();
     let archive = options.out.join(archive_name(&scope.assignment));
     let reports = options.out.join(REPORTS_FOLDER);
-    let earlier = EarlierResults::find(Some(&archive), &reports);
-    earlier.remove()?;
+    let (_lock, earlier) = match claim_output_folder(&archive, &reports) {
+        Ok(claimed) => claimed,
+        Err(problem) => return report_usage_error(problem),
+    };
+    earlier.withdraw()?;
     let (labs, given) = (scope.labs(), OriginalWorkspace::open(&workspace)?);
     student_files.crates = crates;
     let pristine = scratch::read_original_files(given.folder())?;
@@ -129,7 +136,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     let unreadable = submission.unreadable.first().map(denied);
     if let Some(why) = unreadable.or(taken.err().map(|error| format!("{error:#}"))) {
         print_note(&format!("the course would refuse this submission: {why}"));
-        earlier.describe_removal().iter().for_each(|note| print_note(note));
+        earlier.describe_withdrawal().iter().for_each(|note| print_note(note));
         return Ok(FAILED);
     }
     if submission.course_labs.is_some() {
@@ -138,11 +145,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     write_archive(&archive, &submission.files)?;
     let built = submission.built_labs(&labs);
     let warnings = collect_warnings(&workspace, &given, &submission, &built);
-    let advice = match (options.only_archive, &warnings) {
-        (false, _) => "this file will now be built and graded",
-        (true, None) => "hand in this file",
-        (true, Some(_)) => "this file may not compile in grading; see the warnings below",
-    };
+    let advice = output::advice_on_archive(options.only_archive, warnings.is_some());
     print_line(&output::describe_archive(&archive, advice, &submission, &built))?;
     if !handout::is_handout(&workspace) {
         print_note(REFERENCE_SOLUTION_NOTE);
@@ -166,6 +169,23 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         ..options::Options::default()
     };
     grade_archive(&call, &archive, warnings.as_deref())
+}
+
+/// Locks the folder of `archive`, and returns the earlier results in it. Fails if another command
+/// uses the folder, or if a file of the user would be overwritten.
+fn claim_output_folder(archive: &Path, reports: &Path) -> Result<(ResultsLock, EarlierResults)> {
+    let out = archive.with_file_name("");
+    // Writing the archive reports a folder that cannot be created.
+    fs::create_dir_all(&out).ok();
+    let lock = ResultsLock::acquire(out.components().as_path())?;
+    // Grading will lock the reports itself.
+    drop(ResultsLock::acquire(reports)?);
+    let foreign =
+        foreign_file_in_way_of(archive).or_else(|| report::foreign_file_in_the_way(reports, false));
+    if let Some(file) = foreign {
+        bail!("`lab hand-in` did not write {}, so move that file away first", file.display());
+    }
+    Ok((lock, EarlierResults::find(Some(archive), reports)))
 }
 
 /// Returns a warning for each reason why the archive of `labs` may not compile, or `None` if there

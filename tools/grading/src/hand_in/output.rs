@@ -75,3 +75,12 @@ pub(super) fn describe_points(grade: &Grade) -> String {
     }
     lines.join("\n")
 }
+
+/// Says what happens next with an archive that has just been written.
+pub(super) fn advice_on_archive(is_last_step: bool, has_warnings: bool) -> &'static str {
+    match (is_last_step, has_warnings) {
+        (false, _) => "this file will now be built and graded",
+        (true, false) => "hand in this file",
+        (true, true) => "this file may not compile in grading; see the warnings below",
+    }
+}

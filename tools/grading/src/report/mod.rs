@@ -32,7 +32,12 @@ pub(super) mod tests;
 
 pub(super) use describe::{replay_command, verdict_line};
 
-use std::{fs, io, path::Path};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use xtask::result_files::{FINGERPRINT_REPORT, ReportFiles};
 
 use crate::{files::replace, final_score::FinalScore, result::Grade};
 
@@ -82,15 +87,9 @@ pub(super) fn write_page(grade: &Grade, standings: &[FinalScore], out: &Path) ->
 }
 
 /// Returns a file in `out` that would be overwritten although it is not an earlier report.
-pub(super) fn unrelated_file_that_would_be_overwritten(out: &Path) -> Option<&'static str> {
-    let has_results = || {
-        fs::read_to_string(out.join("results.json"))
-            .is_ok_and(|text| text.contains("test_name_format"))
-    };
-    let is_ours =
-        || [GRADE_JSON, CLASSROOM_JSON].iter().any(|name| out.join(name).exists()) || has_results();
-    let mut names = STUDENT_REPORT_FORMATS.iter().map(|report| report.0);
-    names.find(|name| out.join(name).exists()).filter(|_| !is_ours())
+pub(super) fn foreign_file_in_the_way(out: &Path, with_fingerprints: bool) -> Option<PathBuf> {
+    let is_written = |file: &PathBuf| with_fingerprints || !file.ends_with(FINGERPRINT_REPORT);
+    ReportFiles::find(out).foreign.into_iter().find(is_written)
 }
 
 /// Renders the reports that students may see, and returns each with its file name.

@@ -107,9 +107,12 @@ impl<'a> MutantWorkspace<'a> {
     fn apply_patch(&self) -> Result<(), Error> {
         let changes = self.patch.changed_files(self.reference)?;
         let tag = format!("zoo-{}", self.copy.file_name().unwrap_or_default().display());
-        Ok(self
-            .files_to_copy()?
-            .write(&self.copy, &tag, &|original| self.read_patched_file(original, &changes))?)
+        Ok(self.files_to_copy()?.write(
+            &self.copy,
+            &self.shared_build_dir()?,
+            &tag,
+            &|original| self.read_patched_file(original, &changes),
+        )?)
     }
 
     /// Writes a submission that contains this bug into a folder.

@@ -145,7 +145,8 @@ fn check_as_replacement(workspace: &Workspace, name: &str, raft: &Path) {
     let replacement = Replacement { name: "raft", folder: raft.to_owned() };
     let copy = WorkspaceCopy::new(&workspace.reference, &[replacement]).expect("it is readable");
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    copy.write(folder.path(), "old", &|path| fs::read(path)).expect("the copy can be written");
+    copy.write(folder.path(), &folder.path().join("target"), "old", &|path| fs::read(path))
+        .expect("the copy can be written");
     let files = read_files_recursively(folder.path());
     let files = files.iter().map(|(path, bytes)| (&**path, &**bytes));
     workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));

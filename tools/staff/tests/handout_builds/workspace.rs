@@ -10,7 +10,7 @@ use protocol::course::Edition;
 use runner::build;
 use staff::handout::{Handout, HandoutScope, Lab, find_workspace_root};
 use test_support::output_to_string;
-use xtask::files::FolderSynchronizer;
+use xtask::{cargo::Metadata, files::FolderSynchronizer, freshness};
 
 use crate::commands::run_make;
 
@@ -113,6 +113,9 @@ impl Workspace {
             lab.suite_crate_name(),
             "--check",
         ]);
+        // `make` would compile again what plain cargo has built from sources that it has not seen.
+        let metadata = Metadata::query(&mut self.command(env!("CARGO"))).expect("it is valid");
+        drop(freshness::reveal_hidden_changes(&metadata).expect("the record can be written"));
         self.run_cargo(&build::cargo_build_arguments(&programs));
     }
 

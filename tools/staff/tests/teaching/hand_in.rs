@@ -9,6 +9,7 @@ use std::{
 
 use tempfile::TempDir;
 use test_support::{assert_contains_all, output_to_string};
+use xtask::results_lock::ResultsLock;
 
 /// A policy that gives points by part. One run in three has a hidden seed, and one test is the
 /// staff's own.
@@ -248,8 +249,44 @@ fn a_refused_submission_leaves_no_earlier_result_but_a_usage_error_does() {
     }
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(1));
-    assert_contains_all(&output_to_string(&output.stderr), &["would refuse", "hand-in/lab-2.zip"]);
-    assert_eq!(files_below(&here.join("hand-in")), ["reports/notes.txt"]);
+    assert_contains_all(&output_to_string(&output.stderr), &["would refuse", "lab-2.zip.outdated"]);
+    assert_eq!(files_below(&here.join("hand-in")), ["lab-2.zip.outdated", "reports/notes.txt"]);
+}
+
+#[test]
+fn a_folder_that_another_command_uses_is_left_alone() {
+    let handout = create_lab_2_handout();
+    let here = handout.path().join("lab");
+    assert_eq!(hand_in(&handout).status.code(), Some(0));
+    fs::create_dir(handout.path().join("empty")).expect("a folder can be made");
+    let grade = ["grade", "--submission=../empty", "--lab=2", "--out=hand-in/reports"];
+    assert_eq!(run_lab(&here, &grade).status.code(), Some(0));
+    let all = files_below(&here.join("hand-in"));
+    let archive = ["hand-in", "--only-archive"];
+    for (folder, arguments) in
+        [("hand-in", &archive[..]), ("hand-in/reports", &archive), ("hand-in/reports", &grade)]
+    {
+        let _lock = ResultsLock::acquire(&here.join(folder)).expect("it is free");
+        let output = run_lab(&here, arguments);
+        assert_eq!(output.status.code(), Some(2), "{folder}: {arguments:?}");
+        assert_contains_all(&output_to_string(&output.stderr), &["another command is writing"]);
+        assert_eq!(files_below(&here.join("hand-in")), all);
+    }
+}
+
+#[test]
+fn hand_in_overwrites_no_file_of_the_student() {
+    let handout = create_lab_2_handout();
+    let out = handout.path().join("lab/hand-in");
+    fs::create_dir_all(out.join("reports")).expect("a folder can be made");
+    for name in ["lab-2.zip", "lab-2.zip.outdated", "reports/grade.json"] {
+        fs::write(out.join(name), "mine").expect("a file can be written");
+        let output = hand_in(&handout);
+        assert_eq!(output.status.code(), Some(2), "{name}");
+        assert_contains_all(&output_to_string(&output.stderr), &[name]);
+        assert_eq!(fs::read_to_string(out.join(name)).expect("it stays"), "mine");
+        fs::remove_file(out.join(name)).expect("the test owns it");
+    }
 }
 
 #[test]

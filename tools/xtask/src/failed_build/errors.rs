@@ -4,10 +4,16 @@
 use std::{
     fmt, fs,
     path::{Path, PathBuf},
-    time::SystemTime,
+    time::{Duration, SystemTime},
 };
 
-use crate::json::Json;
+use crate::{
+    fingerprints::{entries, fingerprint_folders},
+    json::Json,
+};
+
+/// How far the clock of a network file system may be ahead of ours.
+const CLOCK_SKEW_MAX: Duration = Duration::from_secs(5);
 
 /// An error of the compiler that has a location.
 #[derive(Debug)]
@@ -46,29 +52,22 @@ pub(crate) struct HeldValue {
 /// Returns the errors that the compiler has found since `started`, in their order within each crate.
 /// `build_dir` is cargo's folder for intermediate files.
 pub fn errors_since(build_dir: &Path, started: SystemTime) -> Vec<CompilerError> {
-    // With an explicit target, the profile's folder is one level deeper.
-    let profiles = entries(build_dir).chain([build_dir.into()]).map(|it| it.join("debug"));
-    let folders = profiles.flat_map(|profile| {
-        let units = entries(&profile.join("build")).flat_map(|package| entries(&package));
-        entries(&profile.join(".fingerprint")).chain(units.map(|unit| unit.join("fingerprint")))
-    });
+    // After the clock has been set back, the outputs of earlier builds are dated in the future.
+    let during_build = started..SystemTime::now() + CLOCK_SKEW_MAX;
     let is_new_output = |file: &PathBuf| {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let modified = || file.metadata().and_then(|it| it.modified());
         (name.starts_with("output-lib-") || name.starts_with("output-bin-"))
-            && file.metadata().and_then(|it| it.modified()).is_ok_and(|time| time >= started)
+            && modified().is_ok_and(|time| during_build.contains(&time))
     };
-    let mut outputs: Vec<_> = folders.flat_map(|it| entries(&it)).filter(is_new_output).collect();
+    let files = fingerprint_folders(build_dir).into_iter().flat_map(|(_, it)| entries(&it));
+    let mut outputs: Vec<_> = files.filter(is_new_output).collect();
     outputs.sort();
     let mut errors = Vec::new();
     for output in outputs {
         errors.extend(fs::read_to_string(output).unwrap_or_default().lines().filter_map(parse));
     }
     errors
-}
-
-/// Returns the paths in a folder, or nothing if it cannot be read.
-fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
 /// Parses a diagnostic. Returns `None` unless it is an error with a location.

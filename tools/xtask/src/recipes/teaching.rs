@@ -12,6 +12,7 @@ use xtask::{
     container,
     earlier_results::{self, EarlierResults, HAND_IN_FOLDER, REPORTS_FOLDER, archive_name},
     exit, grading_warnings, labs,
+    results_lock::ResultsLock,
     workspace::WorkspaceKind,
 };
 
@@ -73,11 +74,8 @@ fn build_for_hand_in(request: &MakeInvocation, programs: &[&str]) -> Result<Buil
         return build();
     };
     let archive = out.join(archive_name(&assignment));
-    build_without_results(
-        &EarlierResults::find(Some(&archive), &out.join(REPORTS_FOLDER)),
-        out,
-        build,
-    )
+    let _lock = ResultsLock::acquire(out).map_err(Failure::usage_error)?;
+    build_without_results(Some(&archive), &out.join(REPORTS_FOLDER), build)
 }
 
 /// Returns the policy of `make hand-in`, which need not exist.
@@ -85,24 +83,27 @@ fn policy_file(request: &MakeInvocation) -> &Path {
     Path::new(request.variable_or_option("POLICY").unwrap_or("policy.toml".as_ref()))
 }
 
-/// Runs a build that leaves none of the `earlier` results in `out` if it fails or is interrupted.
+/// Runs a build that leaves neither the earlier `archive` nor the earlier reports in their places if
+/// it fails or is interrupted. Fails at once if another command is writing these reports.
 fn build_without_results(
-    earlier: &EarlierResults,
-    out: &Path,
+    archive: Option<&Path>,
+    reports: &Path,
     build: impl FnOnce() -> Result<BuiltPrograms>,
 ) -> Result<BuiltPrograms> {
     if xtask::is_dry_run() {
         return build();
     }
+    let _lock = ResultsLock::acquire(reports).map_err(Failure::usage_error)?;
+    let earlier = EarlierResults::find(archive, reports);
     let has_failed = |built: &Result<BuiltPrograms>| {
         built.as_ref().is_err_and(|failure| failure.code != exit::USAGE_ERROR)
     };
-    let built = earlier.hide_during(out, build, |built| !has_failed(built));
+    let built = earlier.hide_during(build, |built| !has_failed(built));
     if !has_failed(&built) {
         return built;
     }
-    let note = match earlier.remove() {
-        Ok(()) => earlier.describe_removal(),
+    let note = match earlier.withdraw() {
+        Ok(()) => earlier.describe_withdrawal(),
         Err(error) => Some(format!("warning: {error}")),
     };
     built.map_err(|failure| failure.with_last_line(note))
@@ -224,8 +225,8 @@ pub(crate) fn grade(request: &MakeInvocation) -> Result {
     let example = "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]";
     let out = Path::new(request.require("OUT", example)?);
     request.check_paths(&["SUBMISSION", "POLICY"])?;
-    let (earlier, build) = (EarlierResults::find(None, out), || build_staff_programs(request));
-    let mut command = build_without_results(&earlier, out, build)?.command("lab-staff");
+    let mut command =
+        build_without_results(None, out, || build_staff_programs(request))?.command("lab-staff");
     command.arg("grade").args(request.variables_as_options(&[
         "SUBMISSION",
         "LAB",

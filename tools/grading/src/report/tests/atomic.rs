@@ -7,6 +7,8 @@ use std::{
     thread,
 };
 
+use xtask::earlier_results::EarlierResults;
+
 use super::*;
 
 fn file_names(folder: &Path) -> BTreeSet<String> {
@@ -72,35 +74,48 @@ fn no_reader_sees_a_partial_file() {
     });
 }
 
-#[test]
-fn unrelated_files_are_not_overwritten() {
-    let folder = tempfile::tempdir().expect("a folder");
-    assert_eq!(unrelated_file_that_would_be_overwritten(folder.path()), None);
-    fs::write(folder.path().join("summary.md"), "My thesis").expect("written");
-    assert_eq!(unrelated_file_that_would_be_overwritten(folder.path()), Some("summary.md"));
-    write_all(&grade_with_mixed_results(), folder.path()).expect("written");
-    // `lab grade-all` removes this file before it grades a submission again.
-    fs::remove_file(folder.path().join(GRADE_JSON)).expect("it is there");
-    assert_eq!(unrelated_file_that_would_be_overwritten(folder.path()), None);
-}
-
-/// The build driver has its own list of the reports.
-#[test]
-fn every_report_can_be_removed_but_no_file_of_another_program() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let out = folder.path();
-    let remove = || xtask::earlier_results::EarlierResults::find(None, out).remove();
-    let foreign = [GRADE_JSON, "cause-mine.html", "results.jsonl", "summary.md"];
-    foreign.iter().try_for_each(|name| fs::write(out.join(name), "{}")).expect("written");
-    remove().expect("there is nothing to remove");
-    assert_eq!(file_names(out), foreign.map(str::to_owned).into_iter().collect());
-
-    let mut grade = grade_with_mixed_results();
-    grade.tests[0].picture = "cause-2A-TestX.html".to_owned();
-    fs::write(out.join(&grade.tests[0].picture), "").expect("written");
+/// Writes every kind of report into `out`, and returns their paths.
+fn write_every_report(grade: &Grade, out: &Path) -> Vec<PathBuf> {
+    let header = br#"{"trace": 1, "part": "2A", "test": "TestX", "seed": 7, "clock": "virtual"}"#;
+    let trace = trace::Trace::from_reader(&header[..]).expect("it has a header");
+    let page = trace::diagram::render_page(&trace, None).expect("it can be drawn");
+    fs::write(out.join("cause-2A-TestX.html"), page).expect("written");
     let files = [("raft/src/lib.rs".into(), Vec::new())].into();
     crate::files::write_fingerprints(&files, out).expect("written");
-    write_all(&grade, out).expect("written");
-    remove().expect("they can be removed");
-    assert_eq!(file_names(out), ["cause-mine.html".to_owned()].into());
+    write_all(grade, out).expect("written");
+    let files = xtask::files::list_files_to_copy(out, out, &|_| false).expect("it can be listed");
+    files.into_keys().collect()
+}
+
+/// The build driver has its own list of the reports, and of texts that identify them.
+#[test]
+fn every_report_is_recognised_and_can_be_removed() {
+    let builds = [
+        BuildOutcome::Done,
+        BuildOutcome::Unfinished,
+        BuildOutcome::Failed("error".into()),
+        BuildOutcome::Refused("too large".into()),
+    ];
+    for build in builds {
+        let folder = tempfile::tempdir().expect("a folder");
+        let out = folder.path();
+        write_every_report(&Grade { build, ..grade_with_mixed_results() }, out);
+        assert_eq!(foreign_file_in_the_way(out, true), None);
+        fs::write(out.join("cause-mine.html"), "mine").expect("written");
+        EarlierResults::find(None, out).withdraw().expect("they can be removed");
+        assert_eq!(file_names(out), ["cause-mine.html".to_owned()].into());
+    }
+}
+
+#[test]
+fn a_file_of_the_user_is_neither_overwritten_nor_removed_even_among_our_reports() {
+    let (folder, grade) = (tempfile::tempdir().expect("a folder"), grade_with_mixed_results());
+    let out = folder.path();
+    for file in write_every_report(&grade, out) {
+        write_every_report(&grade, out);
+        fs::write(&file, "{\"mine\": true}").expect("written");
+        assert_eq!(foreign_file_in_the_way(out, true).as_ref(), Some(&file));
+        EarlierResults::find(None, out).withdraw().expect("the others can be removed");
+        assert_eq!(fs::read_to_string(&file).expect("it is still there"), "{\"mine\": true}");
+    }
 }
