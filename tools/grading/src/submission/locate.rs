@@ -1,16 +1,21 @@
 //! Finds the code in a submission, which may be a workspace, a lab's folder, its `src`, or an
 //! archive of one of those.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::HashSet,
+    path::{Path, PathBuf},
+};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use handout::Lab;
 use itertools::Itertools;
+use sha2::{Digest, Sha256};
+use xtask::earlier_results::HAND_IN_FOLDER;
 
 use super::{
     MANIFEST_BYTES_MAX, SEARCHED_ENTRIES_MAX,
-    archive::{self, UnpackedArchive},
-    walk,
+    archive::{self, Support, UnpackedArchive},
+    walk, with_unix_encoding,
 };
 use crate::student_files::source_folder;
 
@@ -18,6 +23,8 @@ use crate::student_files::source_folder;
 const WORKSPACE_SEARCH_DEPTH_MAX: usize = 3;
 /// The maximum number of archives inside a submission that are unpacked to look for code.
 const INNER_ARCHIVES_MAX: usize = 5;
+/// The size limit of a source file that is compared with those in an archive.
+const SOURCE_BYTES_MAX: u64 = 4 << 20;
 
 /// A folder with a `lib.rs` that is not where a workspace has it.
 #[derive(Debug)]
@@ -82,28 +89,102 @@ pub(super) fn find_loose_sources(root: &Path) -> Vec<LooseSources> {
 
 /// Unpacks the archive in `dir` that contains the student's code. Returns `None` if `dir` has a
 /// workspace itself, or if there is not exactly one such archive.
+///
+/// # Errors
+/// Fails with a message for the student if an archive cannot be unpacked, or if `dir` has sources
+/// and an archive with other sources, because either may be the newer ones.
 pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<UnpackedArchive>> {
+    let has_sources = has_code(dir);
+    if has_sources {
+        reject_archives_with_other_sources(dir)?;
+    }
     if !find_workspaces(dir).is_empty() {
         return Ok(None);
     }
-    let mut archives =
-        walk::walk(dir, Path::new(""), SEARCHED_ENTRIES_MAX).unwrap_or_default().files;
-    archives.retain(|(path, _)| {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        !name.starts_with("._")
-            && path.components().count() <= WORKSPACE_SEARCH_DEPTH_MAX + 1
-            && archive::support_for(&dir.join(path)) == archive::Support::Readable
-    });
+    let archives = find_archives(dir, Support::Readable);
     if archives.len() > INNER_ARCHIVES_MAX {
         return Ok(None);
     }
     let mut unpacked: Vec<UnpackedArchive> =
-        archives.iter().map(|(path, _)| archive::unpack(&dir.join(path))).try_collect()?;
+        archives.iter().map(|path| archive::unpack(&dir.join(path))).try_collect()?;
     // If there is nothing else, keep an archive without code, so that the refusal describes it.
-    if unpacked.len() > 1 || has_code(dir) {
+    if unpacked.len() > 1 || has_sources {
         unpacked.retain(|folder| has_code(folder.path()));
     }
     Ok(unpacked.into_iter().exactly_one().ok())
+}
+
+/// Returns a note for each archive beside the sources whose format is not supported.
+pub(super) fn unsupported_archive_notes(dir: &Path) -> Vec<String> {
+    let note = |path: &PathBuf| {
+        format!("{}: ignored, because only zip and tar archives can be opened", path.display())
+    };
+    let archives = find_archives_beside_sources(dir, Support::Unreadable);
+    archives.iter().filter(|_| has_code(dir)).map(note).collect()
+}
+
+/// Returns the archives in `dir`, relative to it and with the least deeply nested ones first.
+fn find_archives(dir: &Path, support: Support) -> Vec<PathBuf> {
+    let files = walk::walk(dir, Path::new(""), SEARCHED_ENTRIES_MAX).unwrap_or_default().files;
+    let archives = files.into_iter().map(|(path, _)| path).filter(|path| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        !name.starts_with("._")
+            && path.components().count() <= WORKSPACE_SEARCH_DEPTH_MAX + 1
+            && archive::support_for(&dir.join(path)) == support
+    });
+    archives.sorted_by_key(|path| path.components().count()).collect()
+}
+
+/// Returns the first archives in `dir` that may be meant to replace its sources. Those that a build
+/// or `lab hand-in` has left in a workspace are not, and neither are those in our own workspace.
+fn find_archives_beside_sources(dir: &Path, support: Support) -> Vec<PathBuf> {
+    let own = handout::find_workspace_root().and_then(|root| root.canonicalize().ok());
+    if own.is_some() && own == dir.canonicalize().ok() {
+        return Vec::new();
+    }
+    let workspaces = find_workspaces(dir);
+    let is_left_over = |path: &PathBuf| {
+        let is_in = |name| workspaces.iter().any(|one| dir.join(path).starts_with(one.join(name)));
+        [HAND_IN_FOLDER, "target"].into_iter().any(is_in)
+            || path.iter().any(|name| name.as_encoded_bytes().starts_with(b"."))
+    };
+    let archives = find_archives(dir, support).into_iter();
+    archives.filter(|path| !is_left_over(path)).take(INNER_ARCHIVES_MAX).collect()
+}
+
+/// Fails if an archive in `dir` has a source file that `dir` lacks, or cannot be unpacked.
+fn reject_archives_with_other_sources(dir: &Path) -> Result<()> {
+    for path in find_archives_beside_sources(dir, Support::Readable) {
+        let problem = match archive::unpack(&dir.join(&path)) {
+            Ok(inner) if source_hashes(inner.path()).is_subset(&source_hashes(dir)) => continue,
+            Ok(_) => "contains other sources".to_owned(),
+            Err(error) => format!("cannot be opened ({error:#})"),
+        };
+        bail!(
+            "there are sources and also an archive that {problem}, so hand in only one of them: {}",
+            path.display()
+        );
+    }
+    Ok(())
+}
+
+/// Returns a hash of each Rust file of the labs in `dir`. Line endings do not matter, because `lab
+/// hand-in` converts them.
+fn source_hashes(dir: &Path) -> HashSet<Vec<u8>> {
+    let mut folders = find_loose_sources(dir).iter().map(|one| dir.join(&one.folder)).collect_vec();
+    for root in find_workspaces(dir) {
+        folders.extend(labs_present_in(&root).into_iter().map(|lab| root.join(source_folder(lab))));
+    }
+    let mut hashes = HashSet::new();
+    for folder in folders.iter().unique() {
+        let found = walk::walk(folder, Path::new(""), SEARCHED_ENTRIES_MAX).unwrap_or_default();
+        let sources =
+            found.files.iter().filter(|(path, _)| path.extension() == Some("rs".as_ref()));
+        let texts =
+            sources.filter_map(|(path, _)| walk::read_regular_file(folder, path, SOURCE_BYTES_MAX));
+        hashes.extend(texts.map(|text| Sha256::digest(with_unix_encoding(text)).to_vec()));
+    }
+    hashes
 }
 
 fn has_code(dir: &Path) -> bool {

@@ -90,7 +90,7 @@ impl Submission {
             given: Vec::new(),
             build_risks: Vec::new(),
             replaced_labs: Vec::new(),
-            notes: note.into_iter().collect(),
+            notes: note.into_iter().chain(locate::unsupported_archive_notes(dir)).collect(),
         };
         found.present = found.labs_with_sources();
         found

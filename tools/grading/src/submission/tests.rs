@@ -201,6 +201,29 @@ fn an_archive_in_a_folder_is_found() {
     assert_eq!(found(&[], &[]), None);
 }
 
+/// Neither the sources nor an archive beside them is preferred, because either may be the newer.
+#[test]
+fn an_archive_with_other_sources_is_a_conflict() {
+    let conflict = |sources: &str, archive: &str, packed: (&str, &str)| {
+        let dir = folder(&[(sources, "old\r\n"), (archive, "")]);
+        let mut tar = tar::Builder::new(fs::File::create(dir.path().join(archive)).expect("made"));
+        tar.append_dir_all(".", folder(&[packed]).path()).expect("packed");
+        tar.finish().expect("packed");
+        unpack_inner_archive(dir.path()).err().map(|why| why.to_string())
+    };
+    let (library, new) = ("raft/src/lib.rs", ("raft/src/lib.rs", "new"));
+    for sources in [library, "labs/raft/src/lib.rs", "src/lib.rs"] {
+        let why = conflict(sources, "lab-2A.tar", new).expect(sources);
+        assert!(why.ends_with("hand in only one of them: lab-2A.tar"), "{why}");
+    }
+    assert_eq!(conflict(library, "lab-2A.tar", (library, "old\n")), None);
+    assert_eq!(conflict(library, "report.tar", ("report.pdf", "")), None);
+    assert_eq!(conflict(library, "hand-in/lab-2A.tar", new), None);
+    assert!(unpack_inner_archive(folder(&[new, ("damaged.zip", "PK")]).path()).is_err());
+    let notes = Submission::find(folder(&[new, ("new.7z", "")]).path()).notes;
+    assert_eq!(notes, ["new.7z: ignored, because only zip and tar archives can be opened"]);
+}
+
 #[test]
 fn a_refusal_lists_the_found_and_the_expected_folders() {
     assert!(refusal_message(folder(&[]).path()).contains("it has no folders"));
