@@ -32,12 +32,12 @@ grade:
     - >
       target/debug/lab grade-all submissions --out grades --cache cache
       --policy policy.toml --lab 2 --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL"
+  # The files junit.xml are not declared as reports, because GitLab would merge the tests of all
+  # students, which have the same names.
   artifacts:
     when: always
     paths:
       - grades/graded
-    reports:
-      junit: grades/graded/*/junit.xml
 
 summary:
   stage: summary
