@@ -22,6 +22,12 @@ pub(crate) fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
+/// Like [`replace`], but only the owner may read the new file.
+pub(crate) fn replace_with_private_file(file: &Path, bytes: &[u8]) -> io::Result<()> {
+    write_temporary_file(file, bytes, 0o600)?.persist(file)?;
+    Ok(())
+}
+
 /// Atomically replaces a user's file, preserving its permissions and any symbolic link to it.
 pub(crate) fn replace_keeping_permissions(file: &Path, bytes: &[u8]) -> io::Result<()> {
     let file = file.canonicalize()?;

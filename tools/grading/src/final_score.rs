@@ -1,8 +1,15 @@
-//! A student's final points, which the class list determines and the student's page shows.
+//! A student's final points. The overview, the spreadsheets and the student's page all show this
+//! record, and none of them computes points itself.
+
+use itertools::Itertools;
+
+use crate::text::{format_days, format_points, strip_control_characters};
 
 /// A student's points from the tests, the late penalty or manual correction, and the final points.
-#[derive(Clone, Debug, PartialEq)]
+/// All points are [rounded as they are shown](round_to_hundredths).
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct FinalScore {
+    /// The student's name, with a second identifier if a classmate has the same name.
     pub(crate) name: String,
     /// The points from the tests, or `None` if nothing was graded.
     pub(crate) tests: Option<f64>,
@@ -15,4 +22,33 @@ pub(crate) struct FinalScore {
     pub(crate) reason: String,
     /// The final points.
     pub(crate) points: Option<f64>,
+    /// The maximum points of the assignment, or `None` if nothing has been graded that shows them.
+    pub(crate) points_max: Option<f64>,
+}
+
+impl FinalScore {
+    /// Describes the late days and the correction. Returns an empty text if there are none.
+    pub(crate) fn describe_adjustments(&self) -> String {
+        let late = (self.late > 0).then(|| {
+            let excused = match self.granted {
+                0 => String::new(),
+                days => format!(", {days} of them excused"),
+            };
+            let deducted = match self.points {
+                Some(_) => format!(": {} points deducted", format_points(self.late_points)),
+                None => String::new(),
+            };
+            format!("{} late{excused}{deducted}.", format_days(self.late))
+        });
+        let reason = strip_control_characters(self.reason.trim_end_matches('.'));
+        let corrected =
+            (!self.reason.is_empty()).then(|| format!("Corrected by the staff: {reason}."));
+        late.into_iter().chain(corrected).join(" ")
+    }
+}
+
+/// Rounds points to the two decimals that pages show.
+pub(crate) fn round_to_hundredths(points: f64) -> f64 {
+    // Arithmetic would round some ties differently from formatting.
+    format!("{points:.2}").parse().unwrap_or(points)
 }

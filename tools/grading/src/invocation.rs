@@ -238,9 +238,7 @@ impl<'a> Invocation<'a> {
     fn new_score_sheet(&self, pristine: &Files) -> ScoreSheet {
         let isolate = format!("{:?}", self.options.isolate);
         let version = GradingVersion {
-            tests: files::version_hash(
-                pristine.iter().filter(|(path, _)| !self.student_files.is_student_file(path)),
-            ),
+            tests: self.student_files.version_of_tests(pristine),
             policy: files::version_hash([
                 ("policy.toml", &self.policy.text),
                 ("--isolate", &isolate),

@@ -5,10 +5,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use handout::Lab;
+use handout::{Files, Lab};
 use serde::Deserialize;
 
-use crate::policy::AllowedCrates;
+use crate::{files::version_hash, policy::AllowedCrates};
 
 /// The rules for which files of a submission are graded.
 #[derive(Debug, Deserialize)]
@@ -58,6 +58,11 @@ impl StudentFileRules {
     /// Returns whether a file may be a student's work for any lab.
     pub(super) fn is_student_file(&self, file: &Path) -> bool {
         Lab::ALL.iter().any(|&lab| self.may_be_student_work(lab, file))
+    }
+
+    /// Returns the version of the tests, which is a hash of all files that students do not write.
+    pub(super) fn version_of_tests(&self, pristine: &Files) -> String {
+        version_hash(pristine.iter().filter(|(path, _)| !self.is_student_file(path)))
     }
 
     /// Returns the file or folder provided by the course that `file` belongs to, if there is one.

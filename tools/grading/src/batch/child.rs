@@ -2,7 +2,7 @@
 
 use std::{
     ffi::OsString,
-    fs::{self, File},
+    fs::{self, OpenOptions},
     io,
     path::Path,
     process::{ExitStatus, Stdio},
@@ -19,21 +19,18 @@ use tokio::{
     sync::watch,
     time::timeout,
 };
+use xtask::earlier_results::EarlierResults;
 
 use super::{
     fingerprint,
     options::{Batch, Submission},
 };
-use crate::{
-    files::{ignore_not_found, replace},
-    report::GRADE_JSON,
-    result::Grade,
-};
+use crate::{files::ignore_not_found, report::GRADE_JSON, result::Grade};
 
 /// The file that stores the submission's fingerprint at the time of grading.
 const FINGERPRINT_FILE: &str = "submission.sha256";
 /// The name of the file that receives the output of `lab grade`.
-const LOG_FILE: &str = "lab.log";
+pub(super) const LOG_FILE: &str = "lab.log";
 /// How long `lab grade` may take to end its runs when it is asked to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -48,16 +45,41 @@ pub(super) enum Outcome {
     Interrupted,
 }
 
-/// Returns whether grading of the submission's current version has finished, and has cost no points
-/// for which the machine may be to blame.
+/// Returns whether `lab grade-all` has started to grade a submission into this folder.
+pub(super) fn has_reports(folder: &Path) -> bool {
+    folder.join(FINGERPRINT_FILE).is_file()
+}
+
+/// Returns whether the submission and the settings are the same as when grading started.
+fn has_same_inputs(batch: &Batch, submission: &Submission) -> bool {
+    fs::read_to_string(submission.out.join(FINGERPRINT_FILE)).is_ok_and(|then| {
+        fingerprint::hash_grading_inputs(batch, submission).is_ok_and(|now| now == then)
+    })
+}
+
+/// Returns whether nothing in the submission's folder of reports is outdated.
+pub(super) fn has_current_reports(batch: &Batch, submission: &Submission) -> bool {
+    submission.read_grade().is_none_or(|grade| grade.version.tests == batch.tests_version)
+        && has_same_inputs(batch, submission)
+}
+
+/// Reads the submission's grade, which may be incomplete. Returns `None` if it is for another
+/// version of the submission, the settings or the tests.
+pub(super) fn current_grade(batch: &Batch, submission: &Submission) -> Option<Grade> {
+    submission.read_grade().filter(|grade| {
+        grade.version.tests == batch.tests_version && has_same_inputs(batch, submission)
+    })
+}
+
+/// Returns whether grading has finished, and has cost no points for which the machine may be to
+/// blame.
+pub(super) fn is_final(grade: &Grade) -> bool {
+    grade.finished && grade.possible_machine_faults.is_empty()
+}
+
+/// Returns whether the submission has a grade that is current and final.
 pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
-    let then = fs::read_to_string(submission.out.join(FINGERPRINT_FILE)).ok();
-    let now = fingerprint::hash_grading_inputs(batch, submission).ok();
-    let is_certain = |grade: Grade| grade.possible_machine_faults.is_empty();
-    then.is_some()
-        && then == now
-        && submission.is_finished()
-        && submission.read_grade().is_some_and(is_certain)
+    current_grade(batch, submission).as_ref().is_some_and(is_final)
 }
 
 /// Grades a submission, unless `stop` interrupts it. `slot` is the build folder, which no other
@@ -106,14 +128,17 @@ fn spawn_lab_grade(
     command: &[OsString],
     slot: &Path,
 ) -> io::Result<Child> {
+    let log = submission.out.join(LOG_FILE);
     fs::create_dir_all(&submission.out)?;
+    batch.write_staff_file(&log, b"")?;
     // Remove the old grade first, so that the submission counts as not graded from here on.
+    EarlierResults::find(None, &submission.out).withdraw()?;
     ignore_not_found(fs::remove_file(submission.out.join(GRADE_JSON)))?;
-    replace(
+    batch.write_staff_file(
         &submission.out.join(FINGERPRINT_FILE),
         fingerprint::hash_grading_inputs(batch, submission)?.as_bytes(),
     )?;
-    let log = File::create(submission.out.join(LOG_FILE))?;
+    let log = OpenOptions::new().append(true).open(log)?;
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let mut call = Command::new(program);
     call.args(arguments)

@@ -13,33 +13,40 @@ use super::{
 };
 use Column::{One, Parts};
 
-/// The heading and cell of each column of `grades.xlsx` and `grades.csv`, which have one row per
-/// student on the list.
-const STUDENT_COLUMNS: &[(&str, StudentCellFn)] = &[
-    ("name", |one| text_cell(&one.student.name)),
-    ("number", |one| text_cell(&one.student.number)),
-    ("e-mail", |one| text_cell(&one.student.email)),
-    ("submission", |one| text_cell(one.submission_names())),
-    ("state", |one| text_cell(one.state())),
-    ("points", |one| one.standing.points.map_or(Empty, Points)),
-    ("points_max", |one| {
-        one.graded_submission().map_or(Empty, |row| Points(row.totals.points_max))
+/// The columns of the tables that have one row per student. Each entry gives the heading in
+/// `grades.xlsx` and `grades.csv`, the heading in `index.html`, and the cell. An empty heading omits
+/// the column from that file.
+const STUDENT_COLUMNS: &[(&str, &str, StudentCellFn)] = &[
+    ("", "student", |one| Link(one.score.name.clone(), one.page.clone())),
+    ("name", "", |one| text_cell(&one.student.name)),
+    ("number", "", |one| text_cell(&one.student.number)),
+    ("e-mail", "", |one| text_cell(&one.student.email)),
+    ("submission", "", |one| text_cell(one.submission_names())),
+    ("state", "", |one| text_cell(one.state())),
+    ("points", "points", |one| one.score.points.map_or(Empty, Points)),
+    ("points_max", "maximum", |one| {
+        let has_report = one.graded_submission().is_some() || one.score.points.is_some();
+        one.score.points_max.filter(|_| has_report).map_or(Empty, Points)
     }),
-    ("points_by_tests", |one| one.standing.tests.map_or(Empty, Points)),
-    ("late_days", |one| Number(one.student.late.into())),
-    ("extension", |one| Number(one.student.extension.into())),
-    ("reason", |one| text_cell(one.reason_for_score())),
-    ("page", |one| {
-        text_cell(one.graded_submission().map(SubmissionRow::report_page_path).unwrap_or_default())
-    }),
+    ("points_by_tests", "by tests", |one| one.score.tests.map_or(Empty, Points)),
+    ("late_days", "", |one| Number(one.student.late.into())),
+    ("extension", "", |one| Number(one.student.extension.into())),
+    ("reason", "", |one| text_cell(one.reason_for_score())),
+    ("page", "", |one| text_cell(&one.page)),
+    ("username", "", |one| text_cell(one.student.username())),
+    ("", "changed by", |one| text_cell(one.score.describe_adjustments())),
+    ("", "state", |one| text_cell(one.state_with_reason())),
+    ("", "submission", |one| text_cell(one.submission_names())),
 ];
 
 /// The columns of the tables that have one row per submission. Each entry gives the heading in
 /// `summary.csv`, the heading in `index.html`, and the cell. An empty heading omits the column from
 /// that file.
 const SUBMISSION_COLUMNS: &[Column] = &[
-    One("submission", "submission", |row| Link(row.name.clone(), row.report_page_path())),
-    One("state", "", |row| text_cell(row.state)),
+    One("submission", "submission", |row| {
+        row.link().map_or_else(|| text_cell(&row.name), |file| Link(row.name.clone(), file))
+    }),
+    One("state", "", |row| text_cell(row.state.name())),
     One("build", "", |row| text_cell(row.build)),
     One("points", "points", |row| points_cell(row, row.totals.points)),
     One("points_max", "maximum", |row| Points(row.totals.points_max)),
@@ -67,17 +74,25 @@ enum Column {
     Parts(&'static str, &'static str),
 }
 
-/// Returns a cell with points, which is empty if there was nothing to grade, or no report.
+/// Returns a cell with points, which is empty unless grading has finished with a score.
 fn points_cell(row: &SubmissionRow, points: f64) -> Cell {
-    if row.grade.lacks_sources() || row.build.is_empty() { Empty } else { Points(points) }
+    if row.is_graded() { Points(points) } else { Empty }
 }
 
-/// Builds the table that has one row per student.
-pub(super) fn student_table(entries: &[StudentRecord<'_>]) -> Table {
-    let mut table = Table::new(entries.len());
-    STUDENT_COLUMNS
-        .iter()
-        .for_each(|(heading, cell)| table.add_column(heading, entries.iter().map(cell)));
+/// Builds the table that has one row per student: for `index.html` if `is_page` is true, and
+/// otherwise for the spreadsheets.
+pub(super) fn student_table<'a>(
+    records: impl IntoIterator<Item = &'a StudentRecord<'a>>,
+    is_page: bool,
+) -> Table {
+    let records = records.into_iter().collect_vec();
+    let mut table = Table::new(records.len());
+    for (spreadsheet, page, cell) in STUDENT_COLUMNS {
+        match if is_page { *page } else { *spreadsheet } {
+            "" => {}
+            heading => table.add_column(heading, records.iter().map(|one| cell(one))),
+        }
+    }
     table
 }
 

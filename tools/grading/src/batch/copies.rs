@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 
-use super::row::SubmissionRow;
+use super::{platform::uploader_of, row::SubmissionRow};
 use crate::own_lines::{COPIED_LINES_MIN, COPIED_LINES_PERCENT_MIN};
 
 /// A line is ignored if more than this many submissions, and more than half of the class, contain
@@ -25,9 +25,10 @@ pub(super) fn suspected_copy_notes(rows: &[SubmissionRow]) -> Vec<Vec<String>> {
         .flat_map(|rows| rows.iter().copied().tuple_combinations::<(_, _)>())
         .counts();
     let mut notes = vec![Vec::new(); rows.len()];
-    for ((one, other), lines) in
-        common.into_iter().filter(|(_, lines)| *lines >= COPIED_LINES_MIN).sorted()
-    {
+    let suspicious = common.into_iter().filter(|&((one, other), lines)| {
+        lines >= COPIED_LINES_MIN && !have_same_author(&rows[one], &rows[other])
+    });
+    for ((one, other), lines) in suspicious.sorted() {
         for (here, there) in [(one, other), (other, one)] {
             let percent = lines * 100 / own[&here];
             if percent >= COPIED_LINES_PERCENT_MIN {
@@ -39,6 +40,13 @@ pub(super) fn suspected_copy_notes(rows: &[SubmissionRow]) -> Vec<Vec<String>> {
         }
     }
     notes
+}
+
+/// Returns whether the class list or the platform says that one student handed in both.
+fn have_same_author(one: &SubmissionRow, other: &SubmissionRow) -> bool {
+    let uploader = uploader_of(&one.name).filter(|user| !user.id.is_empty());
+    one.students.iter().any(|student| other.students.contains(student))
+        || uploader.is_some() && uploader == uploader_of(&other.name)
 }
 
 #[cfg(test)]

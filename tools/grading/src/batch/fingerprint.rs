@@ -7,22 +7,22 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
 
 use super::options::{Batch, Submission};
-use crate::{files::hex, submission::archive};
+use crate::{files::hex, scratch, student_files::StudentFileRules, submission::archive};
 
-/// Hashes everything that determines the points: the submission's Rust files and manifests, the
-/// policy, the hidden seeds, and the arguments of `lab grade`. File times are excluded, because a
-/// submission may be downloaded again.
+/// Returns the version of the tests that `lab grade` records in a grade.
+pub(super) fn current_version_of_tests() -> Result<String> {
+    let workspace = handout::find_workspace_root()
+        .context("the workspace has moved since `lab` was built; run this command inside it")?;
+    Ok(StudentFileRules::load().version_of_tests(&scratch::read_original_files(&workspace)?))
+}
+
+/// Hashes everything besides the tests that determines the points: the submission's Rust files and
+/// manifests, the policy, the hidden seeds, and the arguments of `lab grade`.
 pub(super) fn hash_grading_inputs(batch: &Batch, submission: &Submission) -> io::Result<String> {
-    let mut files = Vec::new();
-    if submission.place.is_dir() {
-        collect_relevant_files(&submission.place, &mut files)?;
-        files.sort();
-    } else {
-        files.push(submission.place.clone());
-    }
     let mut hash = Sha256::new();
     // `--jobs` does not affect the points. Neither does the policy's path, because its text is
     // hashed below.
@@ -32,6 +32,24 @@ pub(super) fn hash_grading_inputs(batch: &Batch, submission: &Submission) -> io:
         hash_with_length_prefix(&mut hash, argument.as_bytes());
     }
     hash_with_length_prefix(&mut hash, &batch.rules);
+    finish_with_files(hash, submission)
+}
+
+/// Hashes only the submission's files.
+pub(super) fn hash_submission(submission: &Submission) -> io::Result<String> {
+    finish_with_files(Sha256::new(), submission)
+}
+
+/// Adds the submission's files to the hash, and returns it. File times are excluded, because a
+/// submission may be downloaded again.
+fn finish_with_files(mut hash: Sha256, submission: &Submission) -> io::Result<String> {
+    let mut files = Vec::new();
+    if submission.place.is_dir() {
+        collect_relevant_files(&submission.place, &mut files)?;
+        files.sort();
+    } else {
+        files.push(submission.place.clone());
+    }
     for file in files {
         let name = file.strip_prefix(&submission.place).unwrap_or(&file);
         hash_with_length_prefix(&mut hash, name.as_os_str().as_encoded_bytes());
@@ -70,7 +88,7 @@ fn hash_file(hash: &mut Sha256, path: &Path) -> io::Result<()> {
 /// Returns whether a file is a source file, a manifest, or an archive that may contain them.
 fn affects_grade(file: &Path) -> bool {
     file.extension().is_some_and(|extension| extension == "rs" || extension == "toml")
-        || archive::support_for(file) == archive::Support::Readable
+        || archive::support_for(file) != archive::Support::NoArchive
 }
 
 /// Adds the source files, manifests and archives below `folder` to `files`. Hidden folders and

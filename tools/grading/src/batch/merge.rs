@@ -10,22 +10,24 @@ use runner::output::print_note;
 use super::{
     child::is_graded,
     options::{Batch, Submission},
+    out_folder::{GRADED_FOLDER, lock_shared_files},
 };
 use crate::files::ignore_not_found;
 
 /// Copies all grades from `others`, which are output folders of earlier invocations. If a
 /// submission was graded twice, the first grade counts and both are printed.
 pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
+    let _lock = lock_shared_files(&batch.out)?;
     for other in others {
         for submission in &batch.submissions {
             let Some(name) = submission.out.file_name() else { continue };
-            let there = Submission { out: other.join("graded").join(name), ..submission.clone() };
+            let there =
+                Submission { out: other.join(GRADED_FOLDER).join(name), ..submission.clone() };
             let (name, folder) = (&submission.name, other.display());
             if !there.out.is_dir() {
                 continue;
             } else if !is_graded(batch, &there) {
-                let why =
-                    "is incomplete, or is for another version of the submission or the policy";
+                let why = "is incomplete, or is for another version of the submission, the policy or the tests";
                 print_note(&format!("{name}: the grade in {folder} {why}, so it is ignored"));
             } else if is_graded(batch, submission) {
                 let [one, two] = [submission, &there]

@@ -4,12 +4,15 @@
 //! | --- | --- |
 //! | `options` | checks the command line, and finds the submissions |
 //! | `platform` | parses the names that learning platforms give to submissions |
+//! | `out_folder` | the names of the output files, the locks, and which files are ours |
+//! | `outdated` | moves results that are no longer current to `OUT/outdated` |
 //! | `merge` | copies the results from other machines |
 //! | `fingerprint` | detects whether a submission has changed since it was graded |
 //! | `workers`, `slot`, `child` | grade in parallel, each in its own build folder and process |
 //! | `class` | the students, their late days and corrections |
 //! | `row`, `columns`, `table` | a submission's figures, the tables' columns, and their formats |
 //! | `results`, `page` | write `summary.csv`, `grades.xlsx`, `grades.csv` and `index.html` |
+//! | `student_pages` | writes each student's page, with the final points |
 //! | `outliers`, `copies` | submissions that a person should look at |
 //!
 //! Progress is recorded only in the output files, so a batch can be stopped at any time and in any
@@ -22,12 +25,15 @@ mod copies;
 mod fingerprint;
 mod merge;
 mod options;
+mod out_folder;
+mod outdated;
 mod outliers;
 mod page;
 mod platform;
 mod results;
 mod row;
 mod slot;
+mod student_pages;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -62,7 +68,9 @@ fn grade_all_with_command(
     command: &[OsString],
     earlier: Option<PathBuf>,
 ) -> io::Result<u8> {
-    options::Batch::new(options).map_or_else(report_usage_error, |batch| {
+    options::Batch::new(options).map_or_else(report_usage_error, |mut batch| {
+        outdated::move_outdated_results(&batch)?;
+        batch.check_overrides()?;
         merge::merge(&batch, &options.merge)?;
         create_runtime()?.block_on(workers::grade_remaining_submissions(&batch, command, earlier))
     })

@@ -2,9 +2,7 @@
 
 use std::{
     collections::{BTreeMap, HashSet},
-    env,
-    ffi::OsString,
-    fs, io,
+    env, fs, io,
     num::NonZeroUsize,
     path::{Path, PathBuf},
     str::FromStr,
@@ -14,15 +12,20 @@ use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use toml_edit::{DocumentMut, Item, visit::Visit};
 
-use super::{class::Class, platform::uploader_of};
+use super::{
+    class::{Class, OverrideHistory},
+    fingerprint,
+    out_folder::{self, GRADED_FOLDER, OVERRIDE_HISTORY, OVERVIEW, STUDENT_TABLES, SUMMARY_CSV},
+    platform::uploader_of,
+};
 use crate::{
     cpu_core_count,
-    files::read_report,
+    files::{self, read_report},
     lock::Lock,
     options::IsolationSetting,
     policy::{HIDDEN_SEEDS_ENV_VAR, PolicySource},
     report::GRADE_JSON,
-    result::{BuildOutcome, Grade},
+    result::Grade,
     submission::archive,
 };
 use runner::output::print_note;
@@ -30,15 +33,17 @@ use runner::output::print_note;
 /// Help text shown below the options.
 pub const HELP: &str = "\
 Each folder and each zip or tar archive in SUBMISSIONS is one submission. A graded submission is
-skipped unless it, the policy or --lab has changed, or the machine may have cost it points. After a
-crash or Ctrl-C, the same command therefore continues where it stopped. To grade a submission again,
-remove its folder in OUT/graded.
+skipped unless it, the tests, the policy or --lab has changed, or the machine may have cost it
+points. After a crash or Ctrl-C, the same command therefore continues where it stopped. To grade a
+submission again, remove its folder in OUT/graded.
 
   OUT/graded/NAME/    the reports of `lab grade`, and its output in lab.log
-  OUT/summary.csv     one row per submission, with its points in total and by part
-  OUT/index.html      the same table as a web page
+  OUT/summary.csv     one row per submission, with the points from the tests
+  OUT/index.html      the overview, with the final points if there is a class list
   OUT/grades.xlsx     with --class: one row per student, with late days and corrections
-  OUT/grades.csv      the same table as CSV
+  OUT/grades.csv      the same table as CSV; grades-for-import.csv has only the rows with points
+  OUT/student-pages/  with --class: the pages of team members and of students without a report
+  OUT/outdated/       earlier results that are no longer current
 
 To use several machines, run each with the same SUBMISSIONS and with --shard 1/4, 2/4 and so on.
 They may share OUT. Then run once more without --shard, with --merge for each separate OUT. That
@@ -47,7 +52,8 @@ writes the summary, lists the submissions that were graded twice, and grades the
 Exit codes:
   0    all submissions of this shard are graded, whatever their scores, or have nothing to grade
   1    some submissions could not be graded; the summary says why
-  2    usage error: a missing or empty folder, OUT inside SUBMISSIONS, or an invalid shard
+  2    usage error: a missing or empty folder, an invalid shard, or an OUT that is inside
+       SUBMISSIONS, is in use, or has files that would be overwritten
   5    the test framework failed, for example because OUT cannot be written
   130  interrupted by Ctrl-C (128 + the number of any other signal); run the command again";
 
@@ -96,6 +102,18 @@ pub(crate) struct BatchShare {
     of: usize,
 }
 
+impl BatchShare {
+    /// Returns whether the shares may have a submission in common.
+    pub(super) fn may_overlap(self, other: Self) -> bool {
+        self.of != other.of || self.index == other.index
+    }
+
+    /// Returns the share as part of a file name, such as `1-of-4`.
+    pub(super) fn file_name(self) -> String {
+        format!("{}-of-{}", self.index, self.of)
+    }
+}
+
 impl FromStr for BatchShare {
     type Err = anyhow::Error;
 
@@ -128,14 +146,9 @@ impl Submission {
         read_report(&self.out.join(GRADE_JSON), "").ok()
     }
 
-    /// Returns whether the submission's grade is complete. A refusal by an earlier version is not,
-    /// because that version may have overlooked the sources.
+    /// Returns whether the submission's grade is complete.
     pub(super) fn is_finished(&self) -> bool {
-        self.read_grade().is_some_and(|grade| {
-            let is_old_refusal =
-                matches!(grade.build, BuildOutcome::Refused(_)) && grade.has_sources.is_none();
-            grade.finished && !is_old_refusal
-        })
+        self.read_grade().is_some_and(|grade| grade.finished)
     }
 }
 
@@ -144,12 +157,19 @@ impl Submission {
 pub(super) struct Batch {
     /// All submissions, including those of other shards, sorted by name.
     pub(super) submissions: Vec<Submission>,
+    /// The names of the files in the folder of submissions that are not graded.
+    pub(super) loose_files: Vec<String>,
+    /// The names of the graded labs or parts. Empty if each submission decides.
+    pub(super) assignment: String,
+    /// The version of the tests that a current grade has.
+    pub(super) tests_version: String,
     pub(super) out: PathBuf,
     pub(super) jobs: usize,
     /// Arguments that every `lab grade` gets.
     pub(super) arguments: Vec<String>,
     /// The text of the policy and the hidden seeds. Empty if there are none.
     pub(super) rules: Vec<u8>,
+    has_hidden_seeds: bool,
     /// The penalty per late day, as a percentage of the points.
     pub(super) late_percent: f64,
     /// The students, if staff have given their list.
@@ -171,24 +191,36 @@ impl Batch {
             );
         }
         let folder = folder.canonicalize().map_err(|error| path_error(folder, &error))?;
-        if let Some(other) = options.merge.iter().find(|other| !other.join("graded").is_dir()) {
+        if let Some(other) = options.merge.iter().find(|other| !other.join(GRADED_FOLDER).is_dir())
+        {
             bail!("--merge {}: nothing was graded there", other.display());
         }
-        let (rules, late_percent) = read_policy_and_late_penalty(options.policy.as_deref())?;
+        let (rules, late_percent, has_hidden_seeds) =
+            read_policy_and_late_penalty(options.policy.as_deref())?;
         // Leave an invalid policy to `lab grade`, which knows the tests.
         let source = PolicySource::read(options.policy.as_deref(), None)?;
         let scope = source.scope_even_if_malformed(&options.lab)?;
         let out = create_out_folder(&folder, &options.out)?;
-        let submissions = find_submissions(&folder, &out, options.shard)?;
+        let (submissions, loose_files) = find_submissions(&folder, &out, options.shard)?;
+        let lock = out_folder::lock_shard(&out, options.shard)?;
+        let loose: Vec<&str> = loose_files.iter().map(String::as_str).collect();
         let names: Vec<&str> =
             submissions.iter().map(|submission| submission.name.as_str()).collect();
         let class = options
             .class
             .as_ref()
-            .map(|file| Class::read(file, &names, late_percent, &|name| scope.is_graded(name)))
+            .map(|file| {
+                Class::read(file, &names, &loose, late_percent, &|name| scope.is_graded(name))
+            })
             .transpose()?;
-        let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
-        let lock = lock_batch_share(&out.join(format!(".lock-{shard}")))?;
+        if let Some(class) = &class {
+            let pages = class.separate_pages().iter().map(String::as_str);
+            out_folder::reject_foreign_files(
+                &out,
+                pages.chain(STUDENT_TABLES).chain([OVERRIDE_HISTORY]),
+            )?;
+        }
+        let shard = options.shard.file_name();
         let jobs = options.jobs.map_or_else(cpu_core_count, NonZeroUsize::get);
         // Each shard gets its own default cache, because other machines may share OUT and not every
         // file system makes locks visible to them.
@@ -197,15 +229,40 @@ impl Batch {
         let arguments = lab_grade_arguments(options, (cpu_core_count() / jobs).max(1))?;
         Ok(Self {
             submissions,
+            loose_files,
+            assignment: scope.assignment.join_names(", "),
+            tests_version: fingerprint::current_version_of_tests()?,
             out,
             jobs,
             arguments,
             rules,
+            has_hidden_seeds,
             late_percent,
             class,
             cache,
             _lock: lock,
         })
+    }
+
+    /// Writes a file that students do not get. It may quote a hidden seed or contain a hash of one,
+    /// so if there are hidden seeds, only its owner may read it.
+    pub(super) fn write_staff_file(&self, file: &Path, bytes: &[u8]) -> io::Result<()> {
+        let replace =
+            if self.has_hidden_seeds { files::replace_with_private_file } else { files::replace };
+        replace(file, bytes)
+    }
+
+    /// Finds the students whose submission has changed since their points were overridden.
+    pub(super) fn check_overrides(&mut self) -> io::Result<()> {
+        let Some(class) = &mut self.class else { return Ok(()) };
+        // A submission that cannot be read is reported when it is graded.
+        let hash = |one| fingerprint::hash_submission(one).unwrap_or_default();
+        let hashes: Vec<String> = self.submissions.iter().map(hash).collect();
+        let _lock = out_folder::lock_shared_files(&self.out)?;
+        let file = self.out.join(OVERRIDE_HISTORY);
+        let mut history: OverrideHistory = read_report(&file, "").unwrap_or_default();
+        class.find_outdated_overrides(&mut history, &hashes);
+        files::replace(&file, &serde_json::to_vec(&history)?)
     }
 }
 
@@ -213,19 +270,21 @@ fn path_error(path: &Path, error: &io::Error) -> anyhow::Error {
     anyhow!("{}: {error}", path.display())
 }
 
-/// Returns two values: the bytes of the policy and the hidden seeds, wherever `lab grade` finds
-/// them, and the late penalty in percent. A submission is graded again if those bytes change.
+/// Returns three values: the bytes of the policy and the hidden seeds, wherever `lab grade` finds
+/// them, the late penalty in percent, and whether there are hidden seeds. A submission is graded
+/// again if those bytes change.
 ///
 /// The late penalty is not one of these inputs, because it is deducted afterwards and needs no
 /// regrading. Time limits are left out too if a submission that ran out of time is not graded yet
 /// anyway.
-fn read_policy_and_late_penalty(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
+fn read_policy_and_late_penalty(policy: Option<&Path>) -> Result<(Vec<u8>, f64, bool)> {
     let mut rules = env::var_os(HIDDEN_SEEDS_ENV_VAR).unwrap_or_default().into_encoded_bytes();
-    let Some(policy) = policy else { return Ok((rules, 0.0)) };
+    let has_seeds = !rules.is_empty();
+    let Some(policy) = policy else { return Ok((rules, 0.0, has_seeds)) };
     let bytes = fs::read(policy).map_err(|error| path_error(policy, &error))?;
     let table = plain_text::decode(&bytes).ok().and_then(|text| text.parse::<DocumentMut>().ok());
     // Leave an invalid policy to `lab grade`, which gives a better error message.
-    let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0)) };
+    let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0, has_seeds)) };
     let out_of_time = table.get("limits").and_then(|limits| limits.get("out_of_time"));
     let fails_out_of_time = out_of_time.and_then(Item::as_str) == Some("failed");
     if !fails_out_of_time {
@@ -246,7 +305,7 @@ fn read_policy_and_late_penalty(policy: Option<&Path>) -> Result<(Vec<u8>, f64)>
     if let Some(file) = hidden.map(|name| policy.parent().unwrap_or(Path::new("")).join(name)) {
         rules.extend(fs::read(&file).map_err(|error| path_error(&file, &error))?);
     }
-    Ok((rules, percent.unwrap_or_default()))
+    Ok((rules, percent.unwrap_or_default(), has_seeds || hidden.is_some()))
 }
 
 /// Removes settings from a section, and removes the section if it is then empty.
@@ -270,22 +329,21 @@ fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
     if around.starts_with(submissions) {
         bail!("--out {given} is inside the submissions; choose a folder next to {inputs}");
     }
-    if submissions.starts_with(around.join("graded")) && wanted.exists() {
+    if submissions.starts_with(around.join(GRADED_FOLDER)) && wanted.exists() {
         bail!("{inputs} contains the reports that were written to --out {given}, not submissions");
     }
-    let foreign = ["summary.csv", "index.html"].into_iter().find(|name| wanted.join(name).exists());
-    if let Some(file) = foreign.filter(|_| !wanted.join("graded").is_dir()) {
-        bail!(
-            "--out {given}: it contains a {file} that `lab grade-all` did not write; choose another folder"
-        );
-    }
-    fs::create_dir_all(wanted.join("graded")).map_err(|error| path_error(out, &error))?;
+    out_folder::reject_foreign_files(out, [SUMMARY_CSV, OVERVIEW])?;
+    fs::create_dir_all(wanted.join(GRADED_FOLDER)).map_err(|error| path_error(out, &error))?;
     wanted.canonicalize().map_err(|error| path_error(out, &error))
 }
 
-/// Returns the submissions (folders and archives) in `folder`, sorted by name. Hidden entries are
-/// skipped silently, and other files are skipped with a note.
-fn find_submissions(folder: &Path, out: &Path, shard: BatchShare) -> Result<Vec<Submission>> {
+/// Returns the submissions (folders and archives) in `folder`, sorted by name, and the names of
+/// the other files. Hidden entries are skipped silently.
+fn find_submissions(
+    folder: &Path,
+    out: &Path,
+    shard: BatchShare,
+) -> Result<(Vec<Submission>, Vec<String>)> {
     let entries = fs::read_dir(folder).map_err(|error| path_error(folder, &error))?;
     let mut found: BTreeMap<String, PathBuf> = BTreeMap::new();
     let mut other_files = BTreeMap::new();
@@ -316,6 +374,7 @@ fn find_submissions(folder: &Path, out: &Path, shard: BatchShare) -> Result<Vec<
     let archives = found.keys().cloned().collect::<Vec<_>>();
     let mut uploaders: HashSet<_> = archives.iter().filter_map(|name| uploader_of(name)).collect();
     let platforms: HashSet<_> = uploaders.iter().map(|user| user.platform).collect();
+    let mut loose_files = Vec::new();
     for (file, path) in &other_files {
         // Keep one file of a student who uploaded no archive, so that the student is listed for
         // staff and does not appear to have handed in nothing.
@@ -326,36 +385,19 @@ fn find_submissions(folder: &Path, out: &Path, shard: BatchShare) -> Result<Vec<
             print_note(&format!(
                 "{file}: skipped, because it is neither a folder nor a zip or tar archive"
             ));
+            loose_files.push(file.clone());
         }
     }
     if found.is_empty() {
         bail!("{} has no folders and no archives, so there is nothing to grade", folder.display());
     }
-    let submission = |(index, (name, place)): (usize, (String, PathBuf))| {
-        let reports = place
-            .file_name()
-            .filter(|_| place.is_dir())
-            .map_or_else(|| name.clone().into(), OsString::from);
-        Submission {
-            out: out.join("graded").join(reports),
-            ours: index % shard.of == shard.index - 1,
-            name,
-            place,
-        }
+    let submission = |(index, (name, place)): (usize, (String, PathBuf))| Submission {
+        out: out.join(GRADED_FOLDER).join(&name),
+        ours: index % shard.of == shard.index - 1,
+        name,
+        place,
     };
-    Ok(found.into_iter().enumerate().map(submission).collect())
-}
-
-/// Locks `file`, and fails if another `lab grade-all` is already grading the same share of the
-/// submissions.
-fn lock_batch_share(file: &Path) -> Result<Lock> {
-    let (lock, fix) = (
-        Lock::try_acquire(file).map_err(|error| path_error(file, &error))?,
-        "wait until it has finished, or divide the work with --shard",
-    );
-    lock.ok_or_else(|| {
-        anyhow!("another `lab grade-all` is already grading this shard ({}); {fix}", file.display())
-    })
+    Ok((found.into_iter().enumerate().map(submission).collect(), loose_files))
 }
 
 /// Returns whether any table of a policy sets `clock = "real"`.

@@ -106,9 +106,14 @@ fn outlier_bounds(figures: Vec<f64>) -> (f64, f64) {
     }
 }
 
-/// Returns the three quartiles, or `None` if `figures` is empty.
+/// Returns the three quartiles, or `None` if `figures` is empty. A quartile that falls between two
+/// figures is interpolated.
 pub(super) fn quartiles(mut figures: Vec<f64>) -> Option<[f64; 3]> {
     figures.sort_by(f64::total_cmp);
     let last = figures.len().checked_sub(1)?;
-    Some([1, 2, 3].map(|quarter| figures[last * quarter / 4]))
+    Some([1, 2, 3].map(|quarter| {
+        let position = last * quarter;
+        let (below, above) = (figures[position / 4], figures[position.div_ceil(4)]);
+        below + (above - below) * (position % 4) as f64 / 4.0
+    }))
 }

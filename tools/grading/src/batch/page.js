@@ -1,17 +1,55 @@
-// A click on a column's heading sorts the table by that column. Numbers are compared by value, and
-// other cells as text.
-for (const head of document.querySelectorAll('th')) {
-  let down = false;
-  head.onclick = () => {
-    const body = head.closest('table').tBodies[0], column = head.cellIndex;
-    const cellText = row => row.cells[column].textContent;
-    const compareText = (a, b) =>
-      cellText(a).localeCompare(cellText(b), undefined, { numeric: true });
-    const cellNumber = row => parseFloat(cellText(row));
-    const compareNumbers = (a, b) =>
-      isNaN(cellNumber(a) - cellNumber(b)) ? compareText(a, b) : cellNumber(a) - cellNumber(b);
-    const rows = [...body.rows].sort(column === 0 ? compareText : compareNumbers);
-    body.replaceChildren(...(down ? rows.reverse() : rows));
-    down = !down;
-  };
+// Sorts each table by a column, and filters the rows of the main table. The choices are kept for
+// the browser's tab, so they survive a visit to a student's page.
+const storageKey = `grades ${location.pathname}`;
+const choices = { filter: '', orders: {} };
+// A browser may deny storage to local files. The page then only forgets the choices.
+try { Object.assign(choices, JSON.parse(sessionStorage.getItem(storageKey))); } catch {}
+const saveChoices = () => {
+  try { sessionStorage.setItem(storageKey, JSON.stringify(choices)); } catch {}
+};
+
+// Empty cells come last in both directions.
+const collator = new Intl.Collator(undefined, { numeric: true });
+function sortTable(table, { heading, isDescending }) {
+  const heads = [...table.tHead.rows[0].cells];
+  const head = heads.find(one => one.textContent === heading);
+  if (!head) return;
+  const compare = head.classList.contains('number') ? (a, b) => a - b : collator.compare;
+  const body = table.tBodies[0], sign = isDescending ? -1 : 1;
+  const rows = [...body.rows].map(row => [row.cells[head.cellIndex].textContent, row]);
+  rows.sort(([a], [b]) => (a === '') - (b === '') || sign * compare(a, b));
+  body.replaceChildren(...rows.map(([, row]) => row));
+  heads.forEach(one => one.removeAttribute('aria-sort'));
+  head.setAttribute('aria-sort', isDescending ? 'descending' : 'ascending');
 }
+
+for (const table of document.querySelectorAll('table')) {
+  if (choices.orders[table.id]) sortTable(table, choices.orders[table.id]);
+  for (const head of table.tHead.rows[0].cells) {
+    head.onclick = () => {
+      const isDescending = head.getAttribute('aria-sort') === 'ascending';
+      choices.orders[table.id] = { heading: head.textContent, isDescending };
+      sortTable(table, choices.orders[table.id]);
+      saveChoices();
+    };
+  }
+}
+
+// A row is shown if it contains every word of the filter, ignoring case and accents.
+const simplify = text => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
+const filter = document.getElementById('filter');
+const searched = [...document.querySelector('table').tBodies[0].rows]
+  .map(row => [row, simplify([...row.cells].map(cell => cell.textContent).join(' '))]);
+function applyFilter() {
+  const words = simplify(filter.value).split(/\s+/);
+  for (const [row, text] of searched) row.hidden = !words.every(word => text.includes(word));
+  const count = searched.filter(([row]) => !row.hidden).length;
+  document.getElementById('shown').textContent = `${count} of ${searched.length} rows`;
+}
+filter.value = choices.filter;
+filter.oninput = () => {
+  choices.filter = filter.value;
+  applyFilter();
+  saveChoices();
+};
+applyFilter();

@@ -1,13 +1,14 @@
 //! `index.html`: a self-contained page about the class. `maud` escapes every value.
 
-use itertools::Itertools;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{
-    class::{Class, LISTED_NAMES_MAX},
-    columns, outliers,
+    class::{Class, HandIn, LISTED_NAMES_MAX, Notice, StudentRecord},
+    columns,
+    out_folder::STUDENT_TABLES,
+    outliers,
     results::describe_progress,
-    row::{NOT_YET_GRADED, SubmissionRow, count_in_state, graded_rows},
+    row::{State, SubmissionRow, count_in_state, graded_rows},
     table::{Cell, Table, text_cell},
 };
 use crate::text::strip_control_characters;
@@ -15,63 +16,128 @@ use crate::text::strip_control_characters;
 /// The number of bars in the histogram.
 const HISTOGRAM_BARS: usize = 10;
 
-/// Renders the page.
-pub(super) fn render_class_page(
-    rows: &[SubmissionRow],
-    class: Option<&Class>,
-    warnings: &[String],
-) -> String {
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head { meta charset="utf-8"; title { "Grades" } style { (PreEscaped(include_str!("page.css"))) } }
-            body {
-                h1 { "Grades" }
-                p { (describe_progress(rows)) ", " (count_in_state(rows, NOT_YET_GRADED)) " not yet" }
-                p { (mixed_versions_warning(rows).unwrap_or_default()) }
-                @if !warnings.is_empty() { h2 { "Warnings" } (render_list(warnings)) }
-                @if let Some(class) = class { (render_class_notices(class, rows)) }
-                (columns::submission_table(rows, true).html(|index| Some(rows[index].state.replace(' ', "-"))))
-                @if let Some(class) = class { (render_matches(class, rows)) }
-                (render_score_histogram(rows))
-                (render_results_by_test(rows))
-                (render_submissions_to_review(rows))
-                script { (PreEscaped(include_str!("page.js"))) }
-            }
-        }
-    };
-    page.into_string()
+/// The name of the program that writes the page, by which it recognises its own pages.
+const GENERATOR: &str = "lab grade-all";
+
+/// Everything that the page shows.
+#[derive(Default)]
+pub(super) struct Overview<'a> {
+    /// The names of the graded labs or parts. Empty if each submission decides.
+    pub(super) assignment: &'a str,
+    pub(super) rows: &'a [SubmissionRow],
+    pub(super) class: Option<&'a Class>,
+    /// The record of each student. Empty if there is no class list.
+    pub(super) records: &'a [StudentRecord<'a>],
+    /// The files that are neither folders nor archives.
+    pub(super) loose_files: &'a [String],
+    pub(super) warnings: &'a [String],
 }
 
-/// Returns a warning if the submissions were graded by different versions of the tests.
-pub(super) fn mixed_versions_warning(rows: &[SubmissionRow]) -> Option<String> {
-    let versions = graded_rows(rows).counts_by(|row| &row.grade.version.tests);
-    let list = versions
-        .iter()
-        .sorted()
-        .map(|(version, count)| format!("version {version} graded {count} of the submissions"))
-        .join(", ");
-    let (count, fix) = (versions.len(), "to use one version, grade again with a new --out");
-    (count > 1).then(|| format!("{count} versions of the tests were used ({list}): {fix}"))
+impl Overview<'_> {
+    /// Renders the page.
+    pub(super) fn render(&self) -> String {
+        let Self { assignment, rows, class, records, warnings, .. } = *self;
+        let title = html! { "Grades" @if !assignment.is_empty() { " for " (assignment) } };
+        let submissions = columns::submission_table(rows, true)
+            .html("submissions", |index| row_style(rows[index].state));
+        let page = html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="generator" content=(GENERATOR);
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    title { (title) }
+                    style { (PreEscaped(include_str!("page.css"))) }
+                }
+                body {
+                    h1 { (title) }
+                    p { "Submissions: " (describe_progress(rows)) ", " (count_in_state(rows, State::NotYetGraded)) " not yet" }
+                    @if !warnings.is_empty() { h2 { "Warnings" } (render_list(warnings)) }
+                    @for Notice { heading, items } in class.iter().flat_map(|class| class.notices(rows, records)) {
+                        (render_notice(heading, &items))
+                    }
+                    (render_notice("files that are not graded, because they are neither folders nor archives", self.loose_files))
+                    @if let Some(class) = class {
+                        (render_students(records))
+                        details { summary { "Submissions, with the points from the tests" } (submissions) }
+                        (render_matches(class, rows))
+                    } @else {
+                        h2 { "Submissions" } (render_filter()) (submissions)
+                    }
+                    (self.render_score_histogram())
+                    (render_results_by_test(rows))
+                    (render_submissions_to_review(rows))
+                    script { (PreEscaped(include_str!("page.js"))) }
+                }
+            }
+        };
+        page.into_string()
+    }
+
+    /// Renders a histogram of the students' final points, or else of the submissions' points.
+    fn render_score_histogram(&self) -> Markup {
+        if self.class.is_none() {
+            let shares = graded_rows(self.rows).map(|row| row.totals.share_of_points());
+            return render_histogram(shares.collect(), "submissions");
+        }
+        let shares = self.records.iter().filter_map(|StudentRecord { score, .. }| {
+            Some(score.points? / score.points_max.filter(|most| *most > 0.0)?)
+        });
+        render_histogram(shares.collect(), "students with points")
+    }
+}
+
+/// Returns whether a text is a page that this or an earlier version has rendered.
+pub(super) fn is_overview(text: &str) -> bool {
+    text.contains(&format!("<meta name=\"generator\" content=\"{GENERATOR}\">"))
+        || text.contains("<title>Grades</title><style>") && text.contains("tr.not-graded td")
+}
+
+/// Returns the CSS class of a row that stands out.
+fn row_style(state: State) -> Option<&'static str> {
+    match state {
+        State::Graded => None,
+        State::NothingToGrade | State::GradingFailed => Some("needs-decision"),
+        State::NotYetGraded | State::Superseded => Some("inactive"),
+    }
 }
 
 fn render_list(items: &[String]) -> Markup {
     html! { ul { @for item in items { li { (strip_control_characters(item)) } } } }
 }
 
-/// Renders the notices about the class, such as missing or late submissions.
-fn render_class_notices(class: &Class, rows: &[SubmissionRow]) -> Markup {
+/// Renders a list with a heading, unless it is empty.
+fn render_notice(heading: &str, items: &[String]) -> Markup {
     html! {
-        h2 { "Class" }
-        p { (class.student_count()) " students; their points are in " a href="grades.xlsx" { "grades.xlsx" } }
-        @for (heading, items) in class.notices(rows) {
-            // Collapse a long list, because it would push the rest of the page out of view.
-            @if items.len() > LISTED_NAMES_MAX {
-                details { summary { (heading) ": " (items.len()) } (render_list(&items)) }
-            } @else if !items.is_empty() {
-                h3 { (heading) ": " (items.len()) } (render_list(&items))
-            }
+        // Collapse a long list, because it would push the rest of the page out of view.
+        @if items.len() > LISTED_NAMES_MAX {
+            details { summary { (heading) ": " (items.len()) } (render_list(items)) }
+        } @else if !items.is_empty() {
+            h3 { (heading) ": " (items.len()) } (render_list(items))
         }
+    }
+}
+
+/// Renders the field that filters the first table of the page.
+fn render_filter() -> Markup {
+    html! { p { label { "Filter" input #filter type="search" autocomplete="off"; } output #shown for="filter" {} } }
+}
+
+/// Renders the main table, with the final points of each student.
+fn render_students(records: &[StudentRecord<'_>]) -> Markup {
+    let style = |index: usize| match records[index].hand_in() {
+        _ if records[index].score.points.is_some() => None,
+        HandIn::One(_, row) => row_style(row.state),
+        HandIn::Nothing => row_style(State::NotYetGraded),
+        HandIn::NotFound | HandIn::LooseFiles | HandIn::Several => row_style(State::GradingFailed),
+    };
+    let [workbook, ..] = STUDENT_TABLES;
+    html! {
+        h2 { "Students" }
+        p { "The same points are in " a href=(workbook) { (workbook) } ". Each name leads to the student's page." }
+        (render_filter())
+        (columns::student_table(records, true).html("students", style))
     }
 }
 
@@ -82,15 +148,16 @@ fn render_matches(class: &Class, rows: &[SubmissionRow]) -> Markup {
     table.add_column("students", class.match_explanations().map(|(names, _)| text_cell(names)));
     table.add_column("reason", class.match_explanations().map(|(_, reason)| text_cell(reason)));
     html! {
-        h2 { "How submissions were matched" }
-        p { "To set or correct a match, enter the submission's name in the class list's column " code { "submission" } "." }
-        (table.html(|_| None))
+        details {
+            summary { "How submissions were matched" }
+            p { "To set or correct a match, enter the submission's name in the class list's column " code { "submission" } "." }
+            (table.html("matches", |_| None))
+        }
     }
 }
 
-/// Renders a histogram of the submissions' scores.
-fn render_score_histogram(rows: &[SubmissionRow]) -> Markup {
-    let shares: Vec<f64> = graded_rows(rows).map(|row| row.totals.share_of_points()).collect();
+/// Renders a histogram of shares of the maximum points. `owners` says whose they are.
+fn render_histogram(shares: Vec<f64>, owners: &str) -> Markup {
     let mut bars = [0; HISTOGRAM_BARS];
     // A full score belongs in the last bar.
     shares.iter().for_each(|share| {
@@ -102,7 +169,7 @@ fn render_score_histogram(rows: &[SubmissionRow]) -> Markup {
     html! {
         @if let Some([low, middle, high]) = quartiles {
             h2 { "Distribution of points" }
-            p { "The median score is " (middle) ". A quarter of the submissions score " (low) " or less, and a quarter " (high) " or more." }
+            p { "The median score is " (middle) ". A quarter of the " (owners) " score " (low) " or less, and a quarter " (high) " or more." }
             ul.bars { @for (bar, count) in bars.into_iter().enumerate() {
                 li { (bar * 100 / HISTOGRAM_BARS) " to " ((bar + 1) * 100 / HISTOGRAM_BARS) " %" span style={ "width: " (count * 300 / most) "px" } {} (count) }
             } }
@@ -122,7 +189,7 @@ fn render_results_by_test(rows: &[SubmissionRow]) -> Markup {
     table.add_column("not run", sums().map(|all| Cell::Number(all.not_run as f64)));
     table.add_column("skipped", sums().map(|all| Cell::Number(all.skipped as f64)));
     table.add_column("points lost", sums().map(|all| Cell::Points(all.points_max - all.points)));
-    html! { @if !tests.is_empty() { h2 { "Tests" } (table.html(|_| None)) } }
+    html! { @if !tests.is_empty() { h2 { "Tests" } (table.html("tests", |_| None)) } }
 }
 
 /// Renders the list of unusual submissions that staff should review.

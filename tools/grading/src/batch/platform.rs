@@ -8,7 +8,8 @@
 //! | Gradescope | `submission_ID` |
 //!
 //! Canvas has one such name for each uploaded file, and appends `-1`, `-2` and so on to the
-//! original name of a file that is uploaded again.
+//! original name of a file that is uploaded again. For a link or a text, `link.html` or `text.html`
+//! takes the place of `FILE_original`.
 
 use crate::text::is_digits;
 
@@ -53,7 +54,9 @@ pub(super) fn uploader_of(name: &str) -> Option<Uploader<'_>> {
 fn parse_canvas(text: &str) -> Option<(Uploader<'_>, &str)> {
     text.match_indices('_').find_map(|(index, _)| {
         let (name, (id, rest)) = (&text[..index], text[index + 1..].split_once('_')?);
-        let (file_id, file) = rest.split_once('_')?;
+        let is_entry = ["link.html", "text.html"].contains(&rest);
+        let file = rest.split_once('_').filter(|(file_id, _)| is_digits(file_id));
+        let file = file.map(|(_, file)| file).or(is_entry.then_some(rest))?;
         let name = match name {
             "anon" | "LATE_anon" => "",
             _ if is_digits(id) => {
@@ -61,7 +64,7 @@ fn parse_canvas(text: &str) -> Option<(Uploader<'_>, &str)> {
             }
             _ => return None,
         };
-        (is_digits(file_id) && !name.contains([' ', '@']) && !file.starts_with("assignsubmission_"))
+        (!name.contains([' ', '@']) && !file.starts_with("assignsubmission_"))
             .then_some((Uploader { platform: Platform::Canvas, name, id }, file))
     })
 }

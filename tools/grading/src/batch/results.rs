@@ -6,32 +6,29 @@ use itertools::Itertools;
 use runner::output::{print_line, print_note};
 
 use super::{
-    class::RESULT_FILES,
     columns,
     options::Batch,
-    page,
+    out_folder::{OVERVIEW, STUDENT_TABLES, SUMMARY_CSV, lock_shared_files},
+    page::Overview,
     platform::is_marked_late,
-    row::{GRADED, GRADING_FAILED, NOTHING_TO_GRADE, SubmissionRow, count_in_state},
+    row::{State, SubmissionRow, count_in_state},
+    student_pages::write_pages,
 };
-use crate::{
-    files::replace,
-    invocation::LATE_PENALTY_UNUSED,
-    print_warnings,
-    report::{STUDENT_PAGE_PATH, write_page},
-    sandbox::ISOLATION_NOTE_PREFIX,
-};
+use crate::{invocation::LATE_PENALTY_UNUSED, print_warnings, sandbox::ISOLATION_NOTE_PREFIX};
 
 /// Describes how many submissions are graded so far.
 pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
-    let without_sources = match count_in_state(rows, NOTHING_TO_GRADE) {
-        0 => String::new(),
-        count => format!(", {count} with {NOTHING_TO_GRADE}"),
-    };
-    format!(
-        "{} graded, {} not graded{without_sources}",
-        count_in_state(rows, GRADED),
-        count_in_state(rows, GRADING_FAILED)
-    )
+    let count = |state| count_in_state(rows, state);
+    let mut text =
+        format!("{} graded, {} not graded", count(State::Graded), count(State::GradingFailed));
+    for (state, label) in
+        [(State::NothingToGrade, "with nothing to grade"), (State::Superseded, "superseded")]
+    {
+        if count(state) > 0 {
+            text += &format!(", {} {label}", count(state));
+        }
+    }
+    text
 }
 
 /// Returns the warnings about settings without effect, gaps in the sandbox, withheld scores, and
@@ -46,7 +43,8 @@ fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
         let late = if late.is_empty() { late } else { format!("; marked as late: {late}") };
         warnings.push(format!("{LATE_PENALTY_UNUSED}{late}"));
     }
-    let withheld = rows.iter().filter(|row| row.state == NOTHING_TO_GRADE && row.build == "failed");
+    let withheld =
+        rows.iter().filter(|row| row.state == State::NothingToGrade && row.build == "failed");
     warnings.extend(withheld.map(|row| format!("{}: {}", row.name, row.findings_for_staff())));
     warnings.extend(rows.iter().filter_map(|row| {
         let (name, first) = (&row.name, row.grade.possible_machine_faults.first()?);
@@ -55,47 +53,60 @@ fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
     warnings
 }
 
-/// Writes the tables and `index.html`.
-pub(super) fn write(batch: &Batch, rows: &[SubmissionRow]) -> io::Result<()> {
-    replace(&batch.out.join("summary.csv"), &columns::submission_table(rows, false).csv()?)?;
-    if let Some(class) = &batch.class {
-        let ([workbook, csv], table) =
-            (RESULT_FILES, columns::student_table(&class.student_records(rows)));
-        replace(&batch.out.join(workbook), &table.to_xlsx().map_err(io::Error::other)?)?;
-        replace(&batch.out.join(csv), &table.csv()?)?;
-    }
-    replace(
-        &batch.out.join("index.html"),
-        page::render_class_page(rows, batch.class.as_ref(), &warnings_for_staff(batch, rows))
-            .as_bytes(),
-    )
+/// Reads the row of each submission, and writes all results.
+pub(super) fn read_rows_and_write(batch: &Batch) -> io::Result<Vec<SubmissionRow>> {
+    let _lock = lock_shared_files(&batch.out)?;
+    let rows =
+        (0..batch.submissions.len()).map(|one| SubmissionRow::read(batch, one)).collect_vec();
+    write(batch, &rows, None).map(|()| rows)
 }
 
-/// Writes the final summary, including what other machines have graded meanwhile. `before` is the
-/// number of this shard's submissions that an earlier invocation graded.
+/// Updates the results after the submission with this index has been graded.
+pub(super) fn update(batch: &Batch, rows: &[SubmissionRow], graded: usize) -> io::Result<()> {
+    let _lock = lock_shared_files(&batch.out)?;
+    write(batch, rows, Some(graded))
+}
+
+/// Writes the pages, the tables and `index.html`. `only` limits the pages as in [`write_pages`].
+fn write(batch: &Batch, rows: &[SubmissionRow], only: Option<usize>) -> io::Result<()> {
+    let save = |name: &str, bytes: &[u8]| batch.write_staff_file(&batch.out.join(name), bytes);
+    let class = batch.class.as_ref();
+    let records = &class.map(|class| class.student_records(rows)).unwrap_or_default();
+    write_pages(batch, rows, records, only)?;
+    save(SUMMARY_CSV, &columns::submission_table(rows, false).csv()?)?;
+    if class.is_some() {
+        let ([workbook, csv, import], table) =
+            (STUDENT_TABLES, columns::student_table(records, false));
+        save(workbook, &table.to_xlsx().map_err(io::Error::other)?)?;
+        save(csv, &table.csv()?)?;
+        // Moodle erases a grade if it imports an empty cell.
+        let with_points = records.iter().filter(|one| one.score.points.is_some());
+        save(import, &columns::student_table(with_points, false).csv()?)?;
+    }
+    let (Batch { assignment, loose_files, .. }, warnings) =
+        (batch, &warnings_for_staff(batch, rows));
+    let overview = Overview { assignment, rows, class, records, loose_files, warnings };
+    save(OVERVIEW, overview.render().as_bytes())
+}
+
+/// Writes the final results, including what other machines have graded meanwhile, and prints a
+/// summary. `before` is the number of this shard's submissions that an earlier invocation graded.
 pub(super) fn write_final_summary(
     batch: &Batch,
     rows: &mut [SubmissionRow],
     before: usize,
 ) -> io::Result<()> {
-    for (row, submission) in rows.iter_mut().zip(&batch.submissions).filter(|(_, one)| !one.ours) {
-        *row = SubmissionRow::read(submission);
+    let lock = lock_shared_files(&batch.out)?;
+    for index in batch.submissions.iter().positions(|one| !one.ours) {
+        rows[index] = SubmissionRow::read(batch, index);
     }
-    write(batch, rows)?;
-    // Rewrite the students' pages. Late days and corrections may have changed since grading, and a
-    // grade merged from another machine has no page.
-    for (index, submission) in batch.submissions.iter().enumerate() {
-        let is_due = batch.class.is_some() || !submission.out.join(STUDENT_PAGE_PATH).exists();
-        if is_due && let Some(grade) = submission.read_grade() {
-            let standings = batch.class.as_ref().map(|class| class.final_scores(index, rows));
-            write_page(&grade, &standings.unwrap_or_default(), &submission.out)?;
-        }
-    }
+    write(batch, rows, None)?;
+    drop(lock);
     print_warnings(&warnings_for_staff(batch, rows));
-    let warnings = batch.class.iter().flat_map(|class| class.warnings(rows));
-    warnings.chain(page::mixed_versions_warning(rows)).for_each(|warning| print_note(&warning));
+    let notices = batch.class.iter().flat_map(|one| one.notices(rows, &one.student_records(rows)));
+    notices.for_each(|notice| print_note(&notice.to_line()));
     let ours = batch.submissions.iter().filter(|submission| submission.ours).count();
-    let (progress, index) = (describe_progress(rows), batch.out.join("index.html"));
+    let (progress, index) = (describe_progress(rows), batch.out.join(OVERVIEW));
     print_line(&format!(
         "{ours} submissions in this shard, {before} of them graded before; {progress}; summary: {}",
         index.display()

@@ -2,7 +2,11 @@
 
 use itertools::Itertools;
 
-use super::options::Submission;
+use super::{
+    child::{LOG_FILE, current_grade},
+    options::Batch,
+    out_folder::GRADED_FOLDER,
+};
 use crate::{
     build::first_error,
     report::STUDENT_PAGE_PATH,
@@ -10,22 +14,41 @@ use crate::{
     summary::Totals,
 };
 
-/// The state of a submission whose grading has finished.
-pub(super) const GRADED: &str = "graded";
-/// The state of a submission in which no sources to grade were found. It has no score.
-pub(super) const NOTHING_TO_GRADE: &str = "nothing to grade";
-/// The state of a submission that this invocation tried to grade, but could not.
-pub(super) const GRADING_FAILED: &str = "not graded";
-/// The state of a submission whose grading has not started, was interrupted, or is left to another
-/// machine.
-pub(super) const NOT_YET_GRADED: &str = "not yet";
+/// How far a submission's grading has come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum State {
+    /// Grading has finished with a score.
+    Graded,
+    /// No sources to grade were found, so there is no score.
+    NothingToGrade,
+    /// This invocation tried to grade the submission, but could not.
+    GradingFailed,
+    /// Grading of the submission's current version has not started, was interrupted, or is left to
+    /// another machine.
+    #[default]
+    NotYetGraded,
+    /// Staff have chosen another submission of the same students, so this one counts nowhere.
+    Superseded,
+}
+
+impl State {
+    /// Returns the text in the column `state`.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Graded => "graded",
+            Self::NothingToGrade => "nothing to grade",
+            Self::GradingFailed => "not graded",
+            Self::NotYetGraded => "not yet",
+            Self::Superseded => "superseded",
+        }
+    }
+}
 
 /// A submission with its grade.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SubmissionRow {
     pub(super) name: String,
-    /// `GRADED`, `NOTHING_TO_GRADE`, `GRADING_FAILED` or `NOT_YET_GRADED`.
-    pub(super) state: &'static str,
+    pub(super) state: State,
     /// Why the submission was not graded, was refused, or does not compile.
     pub(super) reason: String,
     /// The state of the build, in one word. Empty if there is no grade.
@@ -33,12 +56,20 @@ pub(super) struct SubmissionRow {
     /// The grade without its runs, or the default value if there is no grade.
     pub(super) grade: Grade,
     pub(super) totals: Totals,
+    /// The indexes of the submission's students in the class list.
+    pub(super) students: Vec<usize>,
 }
 
 impl SubmissionRow {
-    /// Reads a submission's row from its current report files.
-    pub(super) fn read(submission: &Submission) -> Self {
-        Self::new(submission.name.clone(), submission.read_grade())
+    /// Reads the row of the submission with this index. An outdated grade is ignored.
+    pub(super) fn read(batch: &Batch, index: usize) -> Self {
+        let (submission, class) = (&batch.submissions[index], batch.class.as_ref());
+        let name = submission.name.clone();
+        if class.is_some_and(|class| class.is_superseded(index)) {
+            return Self { name, state: State::Superseded, ..Self::default() };
+        }
+        let students = class.map(|class| class.students_of(index).to_vec()).unwrap_or_default();
+        Self { students, ..Self::new(name, current_grade(batch, submission)) }
     }
 
     pub(super) fn new(name: String, grade: Option<Grade>) -> Self {
@@ -51,26 +82,41 @@ impl SubmissionRow {
             other => other.error().unwrap_or_default(),
         };
         let state = match grade.finished {
-            true if grade.lacks_sources() => NOTHING_TO_GRADE,
-            true => GRADED,
-            false => NOT_YET_GRADED,
+            true if grade.lacks_sources() => State::NothingToGrade,
+            true => State::Graded,
+            false => State::NotYetGraded,
         };
-        Self { name, state, reason: reason.to_owned(), build, totals: grade.totals(), grade }
+        let (reason, totals) = (reason.to_owned(), grade.totals());
+        Self { name, state, reason, build, totals, grade, students: Vec::new() }
     }
 
     /// Returns whether grading finished, with or without a score.
     pub(super) fn is_finished(&self) -> bool {
-        [GRADED, NOTHING_TO_GRADE].contains(&self.state)
+        matches!(self.state, State::Graded | State::NothingToGrade)
     }
 
     /// Returns whether grading finished with a score.
     pub(super) fn is_graded(&self) -> bool {
-        self.state == GRADED
+        self.state == State::Graded
     }
 
-    /// Returns the path of the student's page, relative to the summary.
+    /// Returns whether the submission counts, but its grading has not finished.
+    pub(super) fn is_pending(&self) -> bool {
+        matches!(self.state, State::GradingFailed | State::NotYetGraded)
+    }
+
+    /// Returns the path of the submission's page, relative to the summary.
     pub(super) fn report_page_path(&self) -> String {
-        format!("graded/{}/{STUDENT_PAGE_PATH}", self.name)
+        format!("{GRADED_FOLDER}/{}/{STUDENT_PAGE_PATH}", self.name)
+    }
+
+    /// Returns the path of the file that explains the submission's state, if there is one.
+    pub(super) fn link(&self) -> Option<String> {
+        match self.state {
+            State::Graded | State::NothingToGrade => Some(self.report_page_path()),
+            State::GradingFailed => Some(format!("{GRADED_FOLDER}/{}/{LOG_FILE}", self.name)),
+            State::NotYetGraded | State::Superseded => None,
+        }
     }
 
     /// Returns the findings that staff should look at, as one line.
@@ -78,30 +124,46 @@ impl SubmissionRow {
         self.grade.look_at.join("; ")
     }
 
-    /// Returns the state of the grading, followed by the state of an unsuccessful build, the
-    /// reason, and the findings for staff.
+    /// Says why a build was not successful. Returns an empty text if there is nothing to say.
+    fn build_problem(&self) -> &'static str {
+        match self.grade.build {
+            BuildOutcome::Failed(_) => "does not compile",
+            BuildOutcome::Refused(_) => "refused",
+            BuildOutcome::Done | BuildOutcome::Unfinished => "",
+        }
+    }
+
+    /// Returns the state of the grading, followed by the problem with the build and the reason.
+    pub(super) fn state_with_reason(&self) -> String {
+        join_texts([self.state.name(), self.build_problem(), &self.reason])
+    }
+
+    /// Like [`Self::state_with_reason`], followed by the findings for staff.
     pub(super) fn state_with_details(&self) -> String {
-        let build = if self.build == "done" { "" } else { self.build };
-        [self.state, build, &self.reason, &self.findings_for_staff()]
-            .iter()
-            .filter(|word| !word.is_empty())
-            .join(": ")
+        join_texts([&self.state_with_reason(), &self.findings_for_staff()])
     }
 
     /// Formats the points and the time as one line, or the reason why there are no points.
     pub(super) fn format_points_and_time(&self) -> String {
-        if self.state == NOTHING_TO_GRADE {
-            return format!("{NOTHING_TO_GRADE}: {}", self.reason);
+        if !self.is_graded() {
+            return join_texts([self.state.name(), &self.reason]);
         }
-        let build =
-            if self.build == "done" { String::new() } else { format!(" (build {})", self.build) };
+        let build = match self.build_problem() {
+            "" => String::new(),
+            problem => format!(" ({problem})"),
+        };
         let Totals { points, points_max, .. } = self.totals;
         format!("{points:.2} of {points_max:.2} points{build}, {:.0} s", self.grade.wall_seconds)
     }
 }
 
+/// Joins the texts that are not empty with colons.
+fn join_texts<const N: usize>(texts: [&str; N]) -> String {
+    texts.iter().filter(|text| !text.is_empty()).join(": ")
+}
+
 /// Counts the rows that are in the given state.
-pub(super) fn count_in_state(rows: &[SubmissionRow], state: &str) -> usize {
+pub(super) fn count_in_state(rows: &[SubmissionRow], state: State) -> usize {
     rows.iter().filter(|row| row.state == state).count()
 }
 

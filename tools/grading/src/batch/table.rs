@@ -6,7 +6,10 @@ use std::io;
 use maud::{Markup, html};
 use rust_xlsxwriter::{Workbook, XlsxError};
 
-use crate::text::{escape_formula, strip_control_characters};
+use crate::{
+    final_score::round_to_hundredths,
+    text::{escape_formula, strip_control_characters},
+};
 
 /// The content of a cell.
 pub(super) enum Cell {
@@ -14,11 +17,18 @@ pub(super) enum Cell {
     /// A text, and the file that it links to on a page.
     Link(String, String),
     Number(f64),
-    /// Points, shown with two decimals on a page.
+    /// Points, rounded to two decimals in every format.
     Points(f64),
     /// Seconds, shown with three decimals in CSV and none on a page.
     Seconds(f64),
     Empty,
+}
+
+impl Cell {
+    /// Returns the CSS class of a cell that is aligned and sorted as a number.
+    fn class(&self) -> Option<&'static str> {
+        matches!(self, Self::Number(_) | Self::Points(_) | Self::Seconds(_)).then_some("number")
+    }
 }
 
 /// Creates a cell that contains text.
@@ -52,7 +62,8 @@ impl Table {
         for row in &self.rows {
             writer.write_record(row.iter().map(|cell| match cell {
                 Cell::Text(text) | Cell::Link(text, _) => escape_formula(text),
-                Cell::Number(number) | Cell::Points(number) => number.to_string(),
+                Cell::Number(number) => number.to_string(),
+                Cell::Points(points) => round_to_hundredths(*points).to_string(),
                 Cell::Seconds(seconds) => format!("{seconds:.3}"),
                 Cell::Empty => String::new(),
             }))?;
@@ -74,9 +85,8 @@ impl Table {
                     Cell::Text(text) | Cell::Link(text, _) => {
                         sheet.write_string(row, column, text)?
                     }
-                    Cell::Number(n) | Cell::Points(n) | Cell::Seconds(n) => {
-                        sheet.write_number(row, column, *n)?
-                    }
+                    Cell::Number(n) | Cell::Seconds(n) => sheet.write_number(row, column, *n)?,
+                    Cell::Points(n) => sheet.write_number(row, column, round_to_hundredths(*n))?,
                     Cell::Empty => continue,
                 };
             }
@@ -86,12 +96,15 @@ impl Table {
     }
 
     /// Renders the table as HTML. `class` maps a row's index to its CSS class.
-    pub(super) fn html(&self, class: impl Fn(usize) -> Option<String>) -> Markup {
+    pub(super) fn html(&self, id: &str, class: impl Fn(usize) -> Option<&'static str>) -> Markup {
+        let heading_class = |column: usize| self.rows.iter().find_map(|row| row[column].class());
         html! {
-            table {
-                thead { tr { @for heading in &self.headings { th { (heading) } } } }
+            div.scroll { table id=(id) {
+                thead { tr { @for (column, heading) in self.headings.iter().enumerate() {
+                    th scope="col" class=[heading_class(column)] { button { (heading) } }
+                } } }
                 tbody { @for (index, row) in self.rows.iter().enumerate() { tr class=[class(index)] { @for cell in row {
-                    td { @match cell {
+                    td class=[cell.class()] { @match cell {
                         Cell::Text(text) => (strip_control_characters(text)),
                         Cell::Link(text, file) => { a href=(percent_encoded(file)) { (strip_control_characters(text)) } }
                         Cell::Number(number) => (number),
@@ -100,7 +113,7 @@ impl Table {
                         Cell::Empty => {}
                     } }
                 } } } }
-            }
+            } }
         }
     }
 }

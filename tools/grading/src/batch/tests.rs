@@ -22,7 +22,10 @@ use super::{
     *,
 };
 
+mod browser;
 mod class;
+mod generated;
+mod out_folder;
 mod page;
 
 /// A shell script that replaces `lab grade`. It logs its invocation, and then succeeds, fails or
@@ -44,10 +47,17 @@ case $submission in
     *silent) rmdir "$cache.busy"; exit 0;;
     *notes) cp "$HERE/notes.json" "$out/grade.json";;
     *half) cp "$HERE/half.json" "$out/grade.json";;
-    *) cp "$HERE/whole.json" "$out/grade.json";;
+    *) cp "$submission/result.json" "$out/grade.json" 2>&- || cp "$HERE/whole.json" "$out/grade.json";;
 esac
 rmdir "$cache.busy"
 "#;
+
+/// Returns an example of a grade by the current version of the tests.
+fn current_example_grade() -> Grade {
+    let mut grade = report::tests::grade_with_mixed_results();
+    grade.version.tests = fingerprint::current_version_of_tests().expect("a workspace");
+    grade
+}
 
 /// A temporary folder with submissions, and the script that replaces `lab grade`.
 struct Fixture {
@@ -62,7 +72,7 @@ impl Fixture {
             fs::create_dir_all(&source).expect("made");
             fs::write(source.join("lib.rs"), "fn main() {}").expect("written");
         }
-        let whole = report::tests::grade_with_mixed_results();
+        let whole = current_example_grade();
         let half = Grade { finished: false, ..whole.clone() };
         let build = BuildOutcome::Refused("no code".to_owned());
         let notes = Grade { build, has_sources: Some(false), ..whole.clone() };
@@ -118,6 +128,31 @@ impl Fixture {
         let mut names: Vec<String> = text.lines().map(str::to_owned).collect();
         names.sort();
         names
+    }
+
+    /// Returns the options for the whole class, with this class list and a penalty of 10 % per day.
+    fn options_with_class(&self, list: &str) -> Options {
+        fs::write(self.path("policy.toml"), "late.percent = 10").expect("written");
+        fs::write(self.path("list.csv"), list).expect("written");
+        Options { class: Some(self.path("list.csv")), ..self.options("1/1") }
+    }
+
+    /// Adds a submission that gets `points` of 20 points. All such submissions have the same lines.
+    fn add_submission(&self, name: &str, points: f64) {
+        let mut grade = self.read("whole.json").parse::<serde_json::Value>().expect("JSON");
+        let mut test = grade["tests"][0].take();
+        (test["points"], test["points_max"]) = (points.into(), 20.into());
+        (grade["submission"], grade["tests"]) = (name.into(), [test].into());
+        grade["own_lines"] = (0..100).collect();
+        let folder = self.path("in").join(name);
+        fs::create_dir_all(&folder).expect("made");
+        fs::write(folder.join("result.json"), grade.to_string()).expect("written");
+        fs::write(folder.join("lib.rs"), points.to_string()).expect("written");
+    }
+
+    #[track_caller]
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
     }
 
     /// Returns the contents of `summary.csv`.
@@ -334,12 +369,15 @@ fn a_worker_locks_the_first_free_build_folder() {
     assert_eq!(take().folder, folder);
 }
 
-/// Two invocations of `lab grade-all` cannot grade the same shard into the same folder at once.
+/// Two invocations of `lab grade-all` cannot grade the same submissions into the same folder at once.
 #[test]
 fn a_shard_is_locked_while_it_is_graded() {
     let stage = Fixture::new(&["ada"]);
     let first = options::Batch::new(&stage.options("1/2")).expect("it is free");
     assert!(Fixture::error_for_options(&stage.options("1/2")).contains("another `lab grade-all`"));
+    for overlapping in ["1/1", "2/3"] {
+        assert!(Fixture::error_for_options(&stage.options(overlapping)).contains("another `lab"));
+    }
     assert!(options::Batch::new(&stage.options("2/2")).is_ok());
     drop(first);
     assert!(options::Batch::new(&stage.options("1/2")).is_ok());
@@ -350,7 +388,6 @@ fn a_shard_is_locked_while_it_is_graded() {
 fn the_summary_files_agree_with_the_grades() {
     let stage = Fixture::new(&["ada"]);
     assert_eq!(stage.grade("1/1"), PASSED);
-    let grade = report::tests::grade_with_mixed_results();
     let csv = stage.read_summary_csv();
     let mut rows = csv::Reader::from_reader(csv.as_bytes());
     let heading = rows.headers().expect("a heading").clone();
@@ -358,7 +395,7 @@ fn the_summary_files_agree_with_the_grades() {
     let cell = |name: &str| {
         row.get(heading.iter().position(|head| head == name).expect("a column")).expect("a cell")
     };
-    assert_eq!(cell("points").parse(), Ok(grade.totals().points));
+    assert_eq!(cell("points"), "3.83");
     assert_eq!(cell("points_2A"), "3.5");
     assert_eq!((cell("passed"), cell("failed"), cell("not_run")), ("2", "2", "1"));
     assert!(Path::new(&stage.path("out/graded/ada/lab.log")).exists());

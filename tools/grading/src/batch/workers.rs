@@ -23,7 +23,7 @@ use super::{
     child::{self, Outcome},
     options::Batch,
     results,
-    row::{GRADING_FAILED, SubmissionRow},
+    row::{State, SubmissionRow},
     slot::BuildSlot,
 };
 use crate::scratch;
@@ -52,11 +52,11 @@ pub(super) async fn grade_remaining_submissions(
 ) -> io::Result<u8> {
     // Install the handlers before starting any process, so that a signal stops the children too.
     let mut signals = TerminationSignals::new()?;
-    let rows: Vec<SubmissionRow> = batch.submissions.iter().map(SubmissionRow::read).collect();
-    results::write(batch, &rows)?;
-    let ours = || (0..rows.len()).filter(|&index| batch.submissions[index].ours);
-    let left: VecDeque<usize> =
-        ours().filter(|&index| !child::is_graded(batch, &batch.submissions[index])).collect();
+    let rows = results::read_rows_and_write(batch)?;
+    let is_ours =
+        |&one: &usize| batch.submissions[one].ours && rows[one].state != State::Superseded;
+    let ours = || (0..rows.len()).filter(is_ours);
+    let left: VecDeque<usize> = ours().filter(|&one| !child::is_final(&rows[one].grade)).collect();
     let before = ours().count() - left.len();
     let slots: Vec<BuildSlot> = left
         .iter()
@@ -107,7 +107,7 @@ pub(super) async fn grade_remaining_submissions(
     let mut rows = work.rows.take();
     results::write_final_summary(batch, &mut rows, before)?;
     let is_complete =
-        rows.iter().zip(&batch.submissions).all(|(row, one)| row.is_finished() || !one.ours);
+        rows.iter().zip(&batch.submissions).all(|(row, one)| !row.is_pending() || !one.ours);
     Ok(interrupted.unwrap_or(if is_complete { PASSED } else { FAILED }))
 }
 
@@ -157,12 +157,19 @@ impl SharedWorkerState<'_> {
 
     /// Updates the summary and prints a line, so that a remote machine's log shows the progress.
     fn record_outcome(&self, index: usize, ending: Outcome) -> io::Result<()> {
-        let mut row = SubmissionRow::read(&self.batch.submissions[index]);
+        let mut row = SubmissionRow::read(self.batch, index);
+        let ending = match ending {
+            Outcome::Graded if !row.is_finished() => Outcome::NotGraded(
+                "the submission or the tests changed during grading; repeat this command"
+                    .to_owned(),
+            ),
+            other => other,
+        };
         let result = match ending {
             Outcome::Graded => row.format_points_and_time(),
             Outcome::Interrupted => "interrupted".to_owned(),
             Outcome::NotGraded(why) => {
-                (row.state, row.reason) = (GRADING_FAILED, why);
+                (row.state, row.reason) = (State::GradingFailed, why);
                 format!("not graded: {}", row.reason)
             }
         };
@@ -170,7 +177,7 @@ impl SharedWorkerState<'_> {
         self.rows.borrow_mut()[index] = row;
         self.done.set(self.done.get() + 1);
         self.update_progress_bar();
-        results::write(self.batch, &self.rows.borrow())
+        results::update(self.batch, &self.rows.borrow(), index)
     }
 
     /// Updates the progress bar.

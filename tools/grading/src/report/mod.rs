@@ -24,7 +24,7 @@ mod junit;
 mod lines;
 mod markdown;
 mod official;
-mod page;
+pub(super) mod page;
 mod redact;
 mod table;
 #[cfg(test)]
@@ -39,7 +39,7 @@ use std::{
 
 use xtask::result_files::{FINGERPRINT_REPORT, ReportFiles};
 
-use crate::{files::replace, final_score::FinalScore, result::Grade};
+use crate::{files::replace, result::Grade};
 
 /// The full report, for staff only. It records whether grading finished.
 pub(super) const GRADE_JSON: &str = "grade.json";
@@ -72,18 +72,17 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     for (name, bytes) in render_student_reports(grade) {
         replace(&out.join(name), &bytes)?;
     }
-    write_page(grade, &[], out)?;
+    write_page(grade, page::PageOwner::Submitter, out)?;
     // Write this file last, so that the other reports are complete if it says that grading
     // finished.
     replace(&out.join(GRADE_JSON), &to_indented_json(grade))
 }
 
-/// Writes the student's page, with the late days and corrections of the students who handed in this
-/// submission.
-pub(super) fn write_page(grade: &Grade, standings: &[FinalScore], out: &Path) -> io::Result<()> {
+/// Writes the page of a submission.
+fn write_page(grade: &Grade, owner: page::PageOwner<'_>, out: &Path) -> io::Result<()> {
     let page = out.join(STUDENT_PAGE_PATH);
     page.parent().map_or(Ok(()), fs::create_dir_all)?;
-    replace(&page, &page::render(grade, standings, out))
+    replace(&page, &page::render(grade, owner, out))
 }
 
 /// Returns a file in `out` that would be overwritten although it is not an earlier report.

@@ -1,7 +1,11 @@
 //! `lab grade-accept`: overrides a student's points, with a reason. The points and the reason are
 //! written into the class list, and nothing else in the list changes.
 
-use std::{fs, io, path::PathBuf};
+use std::{
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+};
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
@@ -42,7 +46,7 @@ pub struct Options {
     #[arg(long, value_name = "FILE")]
     class: PathBuf,
     /// The labs or parts that the points are for, as for `lab grade-all`. Without it, the points
-    /// count in every assignment that is graded with this list
+    /// count in every assignment for which the student has no other points in the list
     #[arg(long, value_name = "LAB")]
     lab: Option<String>,
     /// The student's full name, number or e-mail address, as in the list
@@ -80,6 +84,7 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
         bail!("points that are set manually need a reason");
     }
     reject_results_table(class)?;
+    let _lock = lock_folder_of(class);
     let wrong = |why: &dyn std::fmt::Display| anyhow!(class_list_message(class, why));
     // This read only enforces the size limit. The raw bytes are read next, so that the list is
     // written back with its original line endings.
@@ -102,13 +107,29 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
         format!(" (instead of {}: {reason})", format_points(*before))
     });
-    let scope = lab.unwrap_or("every assignment, because --lab names none");
+    let scope = lab.map_or_else(|| describe_general_scope(&list, index), str::to_owned);
     Ok(format!(
         "{}: {} points for {scope}: {reason}{before}\n\
          run `lab grade-all` again to update the tables and the student's page",
-        student.display_name(),
+        student.unique_name(),
         format_points(*given)
     ))
+}
+
+/// Says in which assignments a student's points count if they are not tied to one.
+fn describe_general_scope(list: &ClassList, student: usize) -> String {
+    let own = list.points_for_assignments(&list.rows[student + 1]);
+    match own.map(|(heading, points)| format!("{points} in `{heading}`")).join(" and ").as_str() {
+        "" => "every assignment, because --lab names none".to_owned(),
+        kept => format!("each assignment without its own points (the student keeps {kept})"),
+    }
+}
+
+/// Waits until no other `lab grade-accept` changes a list in the same folder. The list itself cannot
+/// be locked, because it is replaced. Returns `None` if the file system cannot lock folders.
+fn lock_folder_of(list: &Path) -> Option<File> {
+    let folder = File::open(list.canonicalize().ok()?.parent()?).ok()?;
+    folder.lock().ok().map(|()| folder)
 }
 
 /// Returns the index of the student that `called` identifies, or an error unless exactly one
@@ -262,6 +283,31 @@ mod tests {
                 list.students.iter().find(|student| student.name == "Bob").expect("he is there");
             assert_eq!(bob.corrected, Some((1.5, "ill".to_owned())));
         }
+    }
+
+    #[test]
+    fn the_message_names_the_points_that_take_precedence() {
+        let list = b"name,points (2A),reason (2A)\nAda,10,ill\nBob,,\n";
+        let printed = |student| run_grade_accept(list, student, 15.0, "x").0.expect(student);
+        let (ada, bob) = (printed("Ada"), printed("Bob"));
+        assert!(ada.contains("keeps 10 in `points (2A)`") && !ada.contains("every"), "{ada}");
+        assert!(bob.contains("15 points for every assignment"), "{bob}");
+    }
+
+    #[test]
+    fn commands_that_run_at_once_lose_no_points() {
+        let file = tempfile::tempdir().expect("a folder");
+        let class = file.path().join("list.csv");
+        fs::write(&class, format!("number\n{}", (1..=16).join("\n"))).expect("written");
+        std::thread::scope(|scope| {
+            for student in (1..=16).map(|number| number.to_string()) {
+                let (class, reason) = (class.clone(), "ill".to_owned());
+                let options = Options { class, lab: None, student, points: 3.0, reason };
+                scope.spawn(move || write_points_to_class_list(&options).expect("it is listed"));
+            }
+        });
+        let list = fs::read_to_string(class).expect("it is there");
+        assert_eq!(list.matches(",3,ill").count(), 16, "{list}");
     }
 
     /// A name that matches no student or several students is refused, so that nobody gets another

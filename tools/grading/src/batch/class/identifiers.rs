@@ -19,6 +19,8 @@ const DISTINCTIVE_LENGTH_MIN: usize = 4;
 /// A student's identifiers, as [`normalized_words`].
 pub(super) struct StudentIdentifiers {
     name: Vec<String>,
+    /// The name as Moodle writes it in file names, where `O'Neil` becomes one word.
+    name_without_apostrophes: Vec<String>,
     /// The name joined into one word, once with each of its words first.
     joined_names: Vec<String>,
     /// The student number, with and without thousands separators, and the ID in Canvas.
@@ -34,6 +36,7 @@ impl StudentIdentifiers {
         // A column with the heading `student` may contain numbers instead of names.
         let (name, other_number) =
             if is_digits(&student.name) { ("", &*student.name) } else { (&*student.name, "") };
+        let name_without_apostrophes = normalized_words(&name.replace(['\'', '’', '`'], ""));
         let name = normalized_words(name);
         let joined = |first: usize| [&name[first..], &name[..first]].concat().concat();
         let ungrouped = number::strip_thousands_separators(&student.number).unwrap_or_default();
@@ -42,6 +45,7 @@ impl StudentIdentifiers {
         Self {
             joined_names: (0..name.len()).map(joined).collect(),
             name,
+            name_without_apostrophes,
             numbers: numbers.into_iter().filter(|number| !number.is_empty()).collect(),
             username: normalized_words(&student.ids.username),
             email: normalized_words(&student.email),
@@ -52,7 +56,13 @@ impl StudentIdentifiers {
     /// Returns the words of each identifier. The methods below accept a text only if it contains all
     /// words of one of them.
     pub(super) fn all(&self) -> impl Iterator<Item = &[String]> {
-        let others = [&self.name, &self.email, &self.account, &self.username];
+        let others = [
+            &self.name,
+            &self.name_without_apostrophes,
+            &self.email,
+            &self.account,
+            &self.username,
+        ];
         self.numbers.iter().chain(others).map(Vec::as_slice).chain(self.joined_names.chunks(1))
     }
 
@@ -76,21 +86,28 @@ impl StudentIdentifiers {
     /// Returns whether `words` are exactly one of the student's identifiers.
     pub(super) fn has_identifier(&self, words: &[String]) -> bool {
         self.has_number_or_account(words)
-            || self.name.len() == words.len() && self.is_named_in(words)
+            || self.spelling_in(words).unwrap_or(&self.name).len() == words.len()
+                && self.is_named_in(words)
     }
 
     /// Returns whether `words` contain the whole name, in any order or joined into one word.
     pub(super) fn is_named_in(&self, words: &[String]) -> bool {
-        let count = |all: &[String], word| all.iter().filter(|one| *one == word).count();
-        // A name such as `Group 2` must keep its order, or it would match `Group 9 lab-2`.
-        let has_all_words =
-            if self.name.iter().any(|word| is_digits(word)) && words.len() > self.name.len() {
-                occurs_consecutively_in(&self.name, words)
-            } else {
-                self.name.iter().all(|word| count(words, word) >= count(&self.name, word))
-            };
-        self.has_name() && has_all_words
+        self.spelling_in(words).is_some()
             || self.joined_names.iter().any(|name| words.contains(name))
+    }
+
+    /// Returns the spelling of the name whose words are all in `words`.
+    fn spelling_in(&self, words: &[String]) -> Option<&[String]> {
+        let count = |all: &[String], word: &String| all.iter().filter(|one| *one == word).count();
+        let has_all_words = |name: &&[String]| {
+            // A name such as `Group 2` must keep its order, or it would match `Group 9 lab-2`.
+            if name.iter().any(|word| is_digits(word)) && words.len() > name.len() {
+                occurs_consecutively_in(name, words)
+            } else {
+                self.has_name() && name.iter().all(|word| count(words, word) >= count(name, word))
+            }
+        };
+        [&self.name[..], &self.name_without_apostrophes].into_iter().find(has_all_words)
     }
 
     /// Returns whether another student's name is longer and contains this student's name.
@@ -107,7 +124,8 @@ impl StudentIdentifiers {
         }
         let mut rest = label.to_vec();
         let joined = self.joined_names.iter().find(|name| label.contains(name));
-        for word in joined.map_or(&self.name[..], std::slice::from_ref) {
+        for word in joined.map(std::slice::from_ref).or(self.spelling_in(label)).unwrap_or_default()
+        {
             if let Some(index) = rest.iter().position(|one| one == word) {
                 rest.remove(index);
             }

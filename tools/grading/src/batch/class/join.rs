@@ -30,18 +30,24 @@ pub(super) struct Match {
     pub(super) students: Vec<usize>,
     /// The evidence for the match, or the reason why there is no match.
     pub(super) reason: String,
+    /// Whether staff have chosen another submission of the same students.
+    pub(super) is_superseded: bool,
 }
 
 impl Match {
+    fn new(students: Vec<usize>, reason: impl Into<String>) -> Self {
+        Self { students, reason: reason.into(), is_superseded: false }
+    }
+
     /// Leaves a submission to staff.
     pub(super) fn nobody(reason: impl Into<String>) -> Self {
-        Self { students: Vec::new(), reason: reason.into() }
+        Self::new(Vec::new(), reason)
     }
 
     /// Matches the `students` who have an ID that the members of a team share.
     fn by_shared_id(students: Vec<usize>, id: &str) -> Self {
         let start = if students.is_empty() { "nobody on the list has " } else { "" };
-        Self { students, reason: format!("{start}the {id}") }
+        Self::new(students, format!("{start}the {id}"))
     }
 
     /// Matches the student who has a personal ID, unless several `students` have it.
@@ -53,11 +59,25 @@ impl Match {
     }
 }
 
-/// Returns the match of each submission.
-pub(super) fn match_submissions(students: &[Student], submissions: &[&str]) -> Vec<Match> {
+/// Returns the match of each submission, and that of each loose file.
+pub(super) fn match_submissions(
+    students: &[Student],
+    submissions: &[&str],
+    loose_files: &[&str],
+) -> [Vec<Match>; 2] {
     let mut matcher = Matcher::new(students, submissions);
     matcher.numbers_are_platform_ids = matcher.numbers_agree_with_uploaders(submissions);
-    submissions.iter().map(|name| matcher.match_submission(name)).collect()
+    let match_file = |file: &&str| {
+        let whole = matcher.match_submission(file);
+        match file.rsplit_once('.') {
+            Some((stem, _)) if whole.students.is_empty() => matcher.match_submission(stem),
+            _ => whole,
+        }
+    };
+    [
+        submissions.iter().map(|name| matcher.match_submission(name)).collect(),
+        loose_files.iter().map(match_file).collect(),
+    ]
 }
 
 /// Returns the indexes of all students that the text `by` could identify. The text may be a full
@@ -85,6 +105,13 @@ fn assigned_submissions<'a>(students: &'a [Student], submissions: &[&'a str]) ->
     students.iter().map(assigned).collect()
 }
 
+/// Returns a text that identifies the user or group who uploaded a submission. It is empty if the
+/// name contains no ID of a platform.
+fn uploader_key(submission: &str) -> String {
+    let user = platform::uploader_of(submission).filter(|user| !user.id.is_empty());
+    user.map(|user| format!("{}_{}", user.name, user.id)).unwrap_or_default()
+}
+
 /// A class, prepared for matching. Students are referred to by their indexes.
 struct Matcher<'a> {
     students: &'a [Student],
@@ -92,6 +119,7 @@ struct Matcher<'a> {
     /// The submissions that staff have assigned to each student.
     assigned: Vec<Vec<&'a str>>,
     by_assigned_submission: StudentsByKey,
+    by_assigned_uploader: StudentsByKey,
     by_word: StudentsByKey,
     by_repository: StudentsByKey,
     by_gradescope_id: StudentsByKey,
@@ -108,8 +136,10 @@ impl<'a> Matcher<'a> {
         let identifiers = students.iter().map(StudentIdentifiers::new).collect_vec();
         let assigned = assigned_submissions(students, submissions);
         let mut by_assigned_submission = StudentsByKey::default();
+        let mut by_assigned_uploader = StudentsByKey::default();
         for (student, names) in assigned.iter().enumerate() {
             names.iter().for_each(|name| by_assigned_submission.insert(name, student));
+            names.iter().for_each(|name| by_assigned_uploader.insert(&uploader_key(name), student));
         }
         let ids = || students.iter().map(|one| &one.ids);
         Self {
@@ -118,6 +148,7 @@ impl<'a> Matcher<'a> {
             identifiers,
             assigned,
             by_assigned_submission,
+            by_assigned_uploader,
             by_repository: StudentsByKey::new(ids().map(|ids| &ids.repository)),
             by_gradescope_id: StudentsByKey::new(ids().map(|ids| &ids.gradescope)),
             by_canvas_id: StudentsByKey::new(ids().map(|ids| &ids.canvas)),
@@ -135,18 +166,23 @@ impl<'a> Matcher<'a> {
             // Teammates whom the platform lists keep the submission.
             let team = found.into_iter().flat_map(|team| team.students);
             let students = team.filter(|&one| self.is_unassigned(one)).merge(assigned).collect();
-            return Match { students, reason: "the class list's column `submission`".to_owned() };
+            return Match::new(students, "the class list's column `submission`");
         }
         let found = found
             .or_else(|| self.match_attempt(name))
             .or_else(|| self.match_upload(name))
             .or_else(|| self.repositories.match_repository(name))
             .unwrap_or_else(|| self.match_free_text(name));
-        let (students, others): (Vec<_>, Vec<_>) =
+        let (students, mut others): (Vec<_>, Vec<_>) =
             found.students.iter().partition(|&&one| self.is_unassigned(one));
+        if found.students.is_empty() {
+            others = self.by_assigned_uploader.get(&uploader_key(name));
+        }
         if students.is_empty() && !others.is_empty() {
             let names = self.names_of(&others, " and ");
-            return Match::nobody(format!("the list assigns another submission to {names}"));
+            let is_superseded = others.iter().all(|&one| !self.assigned[one].is_empty());
+            let reason = format!("the list assigns another submission to {names}");
+            return Match { students, reason, is_superseded };
         }
         Match { students, ..found }
     }
@@ -297,7 +333,7 @@ impl<'a> Matcher<'a> {
     /// Matches the only candidate. If there are several candidates or none, staff must decide.
     fn sole_candidate(&self, candidates: Vec<usize>, reason: &str) -> Match {
         match candidates[..] {
-            [_] => Match { students: candidates, reason: reason.to_owned() },
+            [_] => Match::new(candidates, reason),
             _ => self.uncertain(&candidates),
         }
     }
@@ -312,13 +348,12 @@ impl<'a> Matcher<'a> {
         })
     }
 
-    /// Returns whether the cell `submission` is empty, or a placeholder such as `-`.
     fn is_unassigned(&self, student: usize) -> bool {
-        !self.students[student].submission.contains(char::is_alphanumeric)
+        !self.students[student].has_assigned_submission()
     }
 
     fn names_of(&self, students: &[usize], separator: &str) -> String {
-        students.iter().map(|&one| self.students[one].display_name()).join(separator)
+        students.iter().map(|&one| self.students[one].unique_name()).join(separator)
     }
 
     fn students_with_number(&self, number: &str) -> Vec<usize> {
@@ -347,7 +382,7 @@ mod tests {
         students: &[Student],
         submissions: &[&str],
     ) -> (Vec<Vec<usize>>, Vec<String>) {
-        let all = match_submissions(students, submissions);
+        let [all, _] = match_submissions(students, submissions, &[]);
         let of = |student| all.iter().positions(|one| one.students.contains(&student)).collect();
         let unmatched = all.iter().filter(|one| one.students.is_empty());
         ((0..students.len()).map(of).collect(), unmatched.map(|one| one.reason.clone()).collect())

@@ -32,6 +32,8 @@ const SCORING_WORDS: [&str; 7] =
     ["late", "latedays", "dayslate", "extension", "extensions", "points", "penalty"];
 /// The ends of the headings of totals in Canvas and Gradescope, which staff do not enter.
 const EXPORTED_TOTALS: [&str; 3] = ["currentpoints", "finalpoints", "maxpoints"];
+/// The names of the user that Canvas adds to a course when a teacher previews it as a student.
+const CANVAS_TEST_STUDENT: [&str; 2] = ["Student, Test", "Test Student"];
 
 /// Tells whether the names in a heading's parentheses are those of the assignment being graded.
 /// Returns `None` if they are neither that assignment nor clearly another one.
@@ -61,6 +63,8 @@ pub(in crate::batch) struct Student {
     pub(in crate::batch) number: String,
     pub(in crate::batch) email: String,
     pub(super) ids: PlatformIds,
+    /// A second identifier, if a classmate has the same name. Empty otherwise.
+    pub(super) distinction: String,
     /// The name of the student's submission, if staff have entered it in the class list.
     pub(in crate::batch) submission: String,
     /// The number of days after the deadline that the student handed in.
@@ -80,6 +84,24 @@ impl Student {
     pub(super) fn display_name(&self) -> &str {
         let known = [&self.name, &self.email, &self.number, &self.ids.github, &self.ids.username];
         known.into_iter().find(|one| !one.is_empty()).map_or("", String::as_str)
+    }
+
+    /// Returns a name that no other student on the list has, such as `Jan Novak (5001)`.
+    pub(super) fn unique_name(&self) -> String {
+        match self.distinction.as_str() {
+            "" => self.display_name().to_owned(),
+            distinction => format!("{} ({distinction})", self.display_name()),
+        }
+    }
+
+    /// Returns whether the cell `submission` is neither empty nor a placeholder such as `-`.
+    pub(super) fn has_assigned_submission(&self) -> bool {
+        self.submission.contains(char::is_alphanumeric)
+    }
+
+    /// Returns the username on GitHub or on another platform, which may be empty.
+    pub(in crate::batch) fn username(&self) -> &str {
+        if self.ids.username.is_empty() { &self.ids.github } else { &self.ids.username }
     }
 }
 
@@ -197,6 +219,16 @@ impl ClassList {
         self.column_index(column).and_then(|index| row.cells.get(index)).map_or("", unescape_cell)
     }
 
+    /// Returns the heading and the value of each of a row's cells with points for one assignment.
+    pub(super) fn points_for_assignments<'a>(
+        &'a self,
+        row: &'a CsvRow,
+    ) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.rows[0].unescaped_cells().zip(row.unescaped_cells()).filter(|(head, cell)| {
+            !cell.is_empty() && matches!(parse_assignment_heading(head), Some((Column::Points, _)))
+        })
+    }
+
     /// Returns the index and the heading of each column that is not read.
     fn unused_headings(&self) -> impl Iterator<Item = (usize, &str)> {
         let used = || self.columns.iter().chain(&self.assignment_columns);
@@ -221,7 +253,7 @@ impl ClassList {
     }
 
     /// If the list is a Canvas gradebook, uses its column `ID` as the Canvas ID and `SIS User ID` as
-    /// the student number, and removes the rows above the students, which describe the assignments.
+    /// the student number, and removes the rows that describe the assignments or the test student.
     fn adapt_to_canvas(&mut self) {
         let headings = self.rows[0].unescaped_cells().map(normalize_heading).collect_vec();
         let Some(id) = headings.iter().position(|heading| heading == "id") else { return };
@@ -240,6 +272,14 @@ impl ClassList {
                 number.zip(headings.iter().position(|one| one == "sisuserid"))
             {
                 *index = sis;
+            }
+            let is_test_student = |row: &CsvRow| {
+                CANVAS_TEST_STUDENT.contains(&self.cell(row, Column::Name))
+                    && ["", self.cell(row, Column::CanvasId)]
+                        .contains(&self.cell(row, Column::Number))
+            };
+            if let Some(index) = self.rows.iter().position(is_test_student) {
+                self.rows.remove(index);
             }
         }
     }
@@ -409,10 +449,32 @@ pub(super) fn parse(text: &str, is_assignment: IsAssignment<'_>) -> Result<Class
         .iter()
         .map(|row| parse_student(&list, row).map_err(|why| at(row, why)))
         .try_collect()?;
+    distinguish_namesakes(&mut list.students);
     if list.students.is_empty() {
         Err(anyhow!("there are no students below the headings"))
     } else {
         Ok(list)
+    }
+}
+
+/// Gives students who have the same name the first identifier in which all of them differ, or else
+/// their order on the list.
+fn distinguish_namesakes(students: &mut [Student]) {
+    let identifiers: [fn(&Student) -> &str; 5] = [
+        |one| &one.number,
+        |one| &one.email,
+        Student::username,
+        |one| &one.ids.canvas,
+        |one| &one.ids.moodle,
+    ];
+    let groups = students.iter_mut().into_group_map_by(|one| one.display_name().to_lowercase());
+    for namesakes in groups.into_values().filter(|group| group.len() > 1) {
+        let differing =
+            identifiers.iter().find(|get| namesakes.iter().map(|one| get(one)).all_unique());
+        for (student, order) in namesakes.into_iter().zip(1..) {
+            let known = differing.map(|get| get(student)).filter(|known| !known.is_empty());
+            student.distinction = known.map_or_else(|| format!("no. {order}"), str::to_owned);
+        }
     }
 }
 
@@ -495,8 +557,11 @@ fn find_column_indexes(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
 /// Returns whether a heading, such as `3A: days late`, may be that of points or late days.
 fn looks_like_scoring(heading: &str) -> bool {
     let mut words = heading.split(|letter: char| !letter.is_alphabetic()).map(str::to_lowercase);
-    words.any(|word| SCORING_WORDS.contains(&&*word))
-        && !EXPORTED_TOTALS.iter().any(|total| normalize_heading(heading).ends_with(total))
+    // Canvas appends the grading period in parentheses.
+    let is_total = heading
+        .split('(')
+        .any(|piece| EXPORTED_TOTALS.iter().any(|total| normalize_heading(piece).ends_with(total)));
+    words.any(|word| SCORING_WORDS.contains(&&*word)) && !is_total
 }
 
 /// Splits a heading such as `late days (Lab 3A and 3B)` into its column and the names `3A,3B`.

@@ -1,7 +1,7 @@
 //! Computes a student's final points.
 
 use super::Student;
-use crate::{final_score::FinalScore, summary::round_points};
+use crate::final_score::{FinalScore, round_to_hundredths};
 
 impl FinalScore {
     /// Computes the final points. A manual correction is final, so no late penalty applies to it.
@@ -9,19 +9,19 @@ impl FinalScore {
         let granted = student.late.min(student.extension);
         let share = (f64::from(student.late - granted) * late_percent / 100.0).min(1.0);
         let (corrected, reason) = student.corrected.clone().unzip();
-        let late_points = if corrected.is_some() {
-            0.0
-        } else {
-            tests.map_or(0.0, |tests| round_points(tests * share))
-        };
+        let points = corrected.or(tests.map(|tests| tests - tests * share));
+        let [tests, points] = [tests, points].map(|exact| exact.map(round_to_hundredths));
+        // Subtract the rounded figures, so that the figures on a page add up.
+        let deducted = tests.zip(points).filter(|_| corrected.is_none());
         Self {
-            name: student.display_name().to_owned(),
+            name: student.unique_name(),
             tests,
             late: student.late,
             granted,
-            late_points,
+            late_points: deducted.map_or(0.0, |(tests, left)| round_to_hundredths(tests - left)),
             reason: reason.unwrap_or_default(),
-            points: corrected.or(tests.map(|tests| round_points(tests - late_points))),
+            points,
+            points_max: None,
         }
     }
 }

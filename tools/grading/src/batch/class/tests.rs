@@ -7,7 +7,7 @@ use super::*;
 fn read_class(list: &str, submissions: &[&str]) -> Class {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, list).expect("written");
-    Class::read(file.path(), submissions, 0.0, &|_| None)
+    Class::read(file.path(), submissions, &[], 0.0, &|_| None)
         .unwrap_or_else(|why| panic!("{why}\n{list}"))
 }
 
@@ -69,6 +69,38 @@ fn a_canvas_gradebook_is_a_class_list() {
             ("LATE_anon_x7Yq2_501_Ada Archer", &[]),
         ],
     );
+}
+
+#[test]
+fn the_totals_and_the_test_student_of_canvas_are_ignored() {
+    let list = "Student,ID,SIS User ID,Current Points (Spring (A)),Labs Final Points (Spring)\n\
+        \"Archer, Ada\",501,U1,1,1\n\"Student, Test\",999,,0,0\n";
+    assert_eq!(student_names(list), ["Archer, Ada"]);
+    assert_eq!(read_class(list, &[]).doubtful_headings, [""; 0]);
+    assert_owners(list, &[("kingada_LATE_501_link.html", &[0]), ("kingada_501_text.html", &[0])]);
+}
+
+#[test]
+fn a_name_matches_with_and_without_its_apostrophes() {
+    for list in ["Identifier,Full name\nParticipant 7,Bo O'Neil\n", "name\nBo O’Neil\n"] {
+        for name in ["Bo ONeil_7_assignsubmission_file", "Bo O'Neil_7_assignsubmission_file"] {
+            assert_owners(list, &[(name, &[0])]);
+        }
+        assert_owners(list, &[("bo-oneil", &[0]), ("bo-o-neil", &[0]), ("bo-neil", &[])]);
+    }
+}
+
+#[test]
+fn students_with_the_same_name_are_told_apart() {
+    for (list, expected) in [
+        ("name,number\nJan,1\nJan,2\nAda,3\n", ["Jan (1)", "Jan (2)", "Ada"]),
+        ("name,number,mail\nJan,,a@x\nJan,,b@x\nAda\n", ["Jan (a@x)", "Jan (b@x)", "Ada"]),
+        ("name\nJan\nJAN\nJän\n", ["Jan (no. 1)", "JAN (no. 2)", "Jän"]),
+    ] {
+        let class = read_class(list, &[]);
+        assert_eq!(class.students.iter().map(Student::unique_name).collect_vec(), expected);
+        assert!(class.separate_pages.iter().all_unique(), "{:?}", class.separate_pages);
+    }
 }
 
 #[test]

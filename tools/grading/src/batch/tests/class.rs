@@ -18,14 +18,14 @@ fn class_fixture() -> (Fixture, Options) {
 }
 
 /// Runs `lab grade-all`, and returns the names of the submissions that it graded.
-fn run_grade_all(stage: &Fixture, options: &Options) -> Vec<String> {
+pub(super) fn run_grade_all(stage: &Fixture, options: &Options) -> Vec<String> {
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
     assert_eq!(grade_all_with_command(options, &command, None).expect("it can be written"), PASSED);
     stage.take_graded_names()
 }
 
 /// Returns the cell in a student's row under the given heading.
-fn cell(stage: &Fixture, name: &str, heading: &str) -> String {
+pub(super) fn cell(stage: &Fixture, name: &str, heading: &str) -> String {
     let mut table = csv::Reader::from_path(stage.path("out/grades.csv")).expect("a table");
     let place = table
         .headers()
@@ -38,7 +38,7 @@ fn cell(stage: &Fixture, name: &str, heading: &str) -> String {
         .to_owned()
 }
 
-fn file_in_workbook(stage: &Fixture, name: &str) -> String {
+pub(super) fn file_in_workbook(stage: &Fixture, name: &str) -> String {
     let file = fs::File::open(stage.path("out/grades.xlsx")).expect("a workbook");
     let mut text = String::new();
     let mut workbook = zip::ZipArchive::new(file).expect("a workbook is a zip archive");
@@ -46,24 +46,24 @@ fn file_in_workbook(stage: &Fixture, name: &str) -> String {
     text
 }
 
-/// Every student on the list is in the table, and mismatches are reported. The test uses 6.33
+/// Every student on the list is in the table, and mismatches are reported. The test uses 3.83
 /// points and three late days, one of them excused.
 #[test]
 fn students_on_the_class_list_are_matched_to_their_submissions() {
     let (stage, options) = class_fixture();
     assert_eq!(run_grade_all(&stage, &options).len(), 3);
-    let tests = report::tests::grade_with_mixed_results().totals().points;
-    assert_eq!(cell(&stage, "Ada Lovelace", "points_by_tests").parse(), Ok(tests));
-    let points: f64 = cell(&stage, "Ada Lovelace", "points").parse().expect("a number");
-    assert!((points - tests * 0.8).abs() < 1e-5, "{points}");
-    assert_eq!(cell(&stage, "'=Eve", "points").parse(), Ok(tests));
+    assert_eq!(cell(&stage, "Ada Lovelace", "points_by_tests"), "3.83");
+    assert_eq!(cell(&stage, "Ada Lovelace", "points"), "3.07");
+    assert_eq!(cell(&stage, "'=Eve", "points"), "3.83");
+    let import = stage.read("out/grades-for-import.csv");
+    assert!(import.lines().count() == 3 && !import.contains("Bob"), "{import}");
     assert_eq!(cell(&stage, "Bob Brown", "state"), "nothing handed in");
     let index = fs::read_to_string(stage.path("out/index.html")).expect("a page");
     for part in [
         "<li>Bob Brown &lt;bob@x.edu&gt;</li>",
         "<td>Ada Lovelace</td><td>the name from Moodle</td>",
         "<li>mallory (nobody on the list",
-        "<li>Ada Lovelace: 3 days, 1 of them excused</li>",
+        "<td>3 days late, 1 of them excused: 0.76 points deducted.</td>",
     ] {
         assert!(index.contains(part), "`{part}` is missing in\n{index}");
     }
@@ -150,11 +150,68 @@ fn uploads_without_code_are_listed_for_staff() {
     let read = |file: &str| fs::read_to_string(stage.path("out").join(file)).expect("a report");
     assert!(read("index.html").contains("<li>bob_2_7_notes<ul><li>no code</li>"));
     assert!(read(&cell(&stage, "Bob", "page")).contains("<h1>Not graded</h1>"));
-    // Only a refusal by an earlier version is graded again.
-    let file = "graded/bob_2_7_notes/grade.json";
-    let older = read(file).replace("\"has_sources\":false,", "");
-    fs::write(stage.path("out").join(file), older).expect("written");
-    assert_eq!(run_grade_all(&stage, &options), ["bob_2_7_notes"]);
+    // Ada's second upload may be a newer version that was damaged.
+    let notice = "<li>Ada (graded: ada_1_5_lab-2; nothing to grade: ada_1_6_notes)</li>";
+    assert!(read("index.html").contains(notice), "{}", read("index.html"));
+}
+
+#[test]
+fn a_student_is_told_from_one_who_handed_in_nothing() {
+    let stage = Fixture::new(&["ada_1_5_lab-2"]);
+    for file in ["bob_2_link.html", "Cy Clark.rs"] {
+        fs::write(stage.path("in").join(file), "").expect("written");
+    }
+    let list = "name,submission,username\nAda,ada.zip\nBob\nCy Clark\n,,di7\n";
+    run_grade_all(&stage, &stage.options_with_class(list));
+    assert_eq!(cell(&stage, "Ada", "state"), "submission not found");
+    assert_eq!(cell(&stage, "Bob", "submission"), "bob_2_link.html");
+    assert_eq!(cell(&stage, "Cy Clark", "state"), "nothing to grade");
+    assert_eq!(
+        ["state", "username"].map(|one| cell(&stage, "", one)),
+        ["nothing handed in", "di7"]
+    );
+    let index = stage.read("out/index.html");
+    for part in ["<li>Ada (ada.zip)</li>", "<li>Cy Clark (Cy Clark.rs)</li>", "0 not yet"] {
+        assert!(index.contains(part) && !index.contains("superseded"), "{part}: {index}");
+    }
+}
+
+#[test]
+fn a_superseded_upload_counts_nowhere() {
+    let stage = Fixture::new(&[]);
+    stage.add_submission("ada_1_5_old", 20.0);
+    stage.add_submission("ada_1_6_new", 10.0);
+    run_grade_all(&stage, &stage.options_with_class("name\nAda\n"));
+    assert!(!stage.read("out/index.html").contains("are also in"), "it is her own work");
+    run_grade_all(&stage, &stage.options_with_class("name,submission\nAda,ada_1_6_new.zip\n"));
+    assert!(stage.read_summary_csv().contains("ada_1_5_old,superseded,,,"));
+    let index = stage.read("out/index.html");
+    assert!(index.contains("median score is 50 %") && !index.contains("without a st"), "{index}");
+    let old = stage.read("out/graded/ada_1_5_old/for-students/grade.html");
+    assert!(old.contains("<p>Superseded</p><h1>Not graded</h1>"), "{old}");
+}
+
+#[test]
+fn staff_are_asked_to_look_at_an_override_whose_submission_has_changed() {
+    let stage = Fixture::new(&[]);
+    let mut history = Vec::new();
+    for (points_by_tests, entry, is_asked) in [
+        (5.0, ",", false),
+        (5.0, "18,ill", false),
+        (6.0, "18,ill", true),
+        (6.0, "18,ill", true),
+        (6.0, "18,still ill", false),
+        (7.0, "18,set before the new upload was graded", true),
+    ] {
+        stage.add_submission("ada", points_by_tests);
+        run_grade_all(
+            &stage,
+            &stage.options_with_class(&format!("name,points,reason\nAda,{entry}")),
+        );
+        history.push((points_by_tests, entry));
+        assert_eq!(stage.read("out/index.html").contains("has changed"), is_asked, "{history:?}");
+    }
+    assert_eq!(cell(&stage, "Ada", "points"), "18");
 }
 
 #[test]
@@ -211,7 +268,7 @@ fn no_column_of_late_days_or_points_is_dropped_silently() {
     let shown = ["late days (Raft lab)", "late days (2A)", "Lab 2 late days", "points_lab2"];
     for heading in [&counted[..], &ignored, &shown].concat() {
         let page = staff_page(Some(&format!("name;{heading}\nAda;3")), "late.percent = 10");
-        let found = [page.contains("<li>Ada: 3 days"), page.contains(&format!("<li>{heading}<"))];
+        let found = [page.contains("<td>3 days late"), page.contains(&format!("<li>{heading}<"))];
         assert_eq!(found, [counted.contains(&heading), shown.contains(&heading)], "{heading}");
     }
     // Only one of two columns with the same meaning is read.

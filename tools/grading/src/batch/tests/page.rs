@@ -1,7 +1,7 @@
 //! Tests of what `index.html` reports about the whole class.
 
 use super::{
-    super::{page::render_class_page, row::SubmissionRow},
+    super::{page::Overview, row::SubmissionRow},
     *,
 };
 use crate::result::Status;
@@ -19,26 +19,38 @@ fn render_example_class_page(change: impl Fn(usize, &mut Grade)) -> String {
         change(number, &mut grade);
         SubmissionRow::new(grade.submission.clone(), Some(grade))
     };
-    render_class_page(&(0..13).map(row).collect::<Vec<_>>(), None, &[])
+    Overview { rows: &(0..13).map(row).collect::<Vec<_>>(), ..Overview::default() }.render()
 }
 
-/// A note that every submission has does not mark any of them for review. The page also warns if
-/// the submissions were graded by different versions of the tests.
+/// A note that every submission has does not mark any of them for review.
 #[test]
 fn identical_results_have_no_outliers() {
     let page = render_example_class_page(|number, grade| {
         grade.notes.push(format!("raft/src/f{number}.rs: edited, but the original is used"));
-        grade.version.tests = (number / 12).to_string();
     });
+    let page = page.replace(" class=\"number\"", "");
     assert!(!page.contains("Submissions to review"), "{page}");
     for part in [
         // Every submission has 6.5 of 10.5 points, so all 13 are in one bar of the histogram.
         "<li>60 to 70 %<span style=\"width: 300px\"></span>13</li>",
         "<td>TestCount2B</td><td>2B</td><td>0</td><td>0</td><td>13</td><td>0</td><td>52.00</td>",
-        "2 versions of the tests were used (version 0 graded 12 of the submissions, version 1 graded 1 of the submissions)",
     ] {
         assert!(page.contains(part), "`{part}` is missing in\n{page}");
     }
+}
+
+#[test]
+fn the_median_of_an_even_number_of_scores_is_between_the_middle_ones() {
+    let quartiles = outliers::quartiles(vec![0.0, 100.0, 33.0, 67.0, 0.0, 100.0]);
+    assert_eq!(quartiles, Some([8.25, 50.0, 91.75]));
+}
+
+#[test]
+fn a_failed_build_is_called_so() {
+    let page = render_example_class_page(|_, grade| {
+        grade.build = BuildOutcome::Failed("error: no".to_owned());
+    });
+    assert!(page.contains("<td>graded: does not compile: error: no</td>"), "{page}");
 }
 
 /// An outlier is listed with the reasons, and names and notes cannot inject markup.
@@ -58,8 +70,5 @@ fn an_outlier_is_listed_with_the_reasons() {
                     <li>far fewer points than the other submissions</li>\
         <li>grading took 500 s of CPU time, far more than for the other submissions</li>\
                     <li>fails TestInitialElection2A, which 12 of 13 submissions pass</li></ul></li></ul>";
-    assert!(
-        page.contains(expected) && !page.contains('\u{202e}') && !page.contains("versions"),
-        "{page}"
-    );
+    assert!(page.contains(expected) && !page.contains('\u{202e}'), "{page}");
 }

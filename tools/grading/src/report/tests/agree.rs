@@ -128,7 +128,9 @@ fn every_format_says_that_a_test_was_skipped() {
             serde_json::from_str(&render_report(&grade, CLASSROOM_JSON)).expect("JSON");
         let step = classroom.parts[0].decode_tests().expect("a result").remove(0);
         assert!(step.skipped && step.message.starts_with(&line), "{}", step.message);
-        let page = String::from_utf8(page::render(&grade, &[], Path::new(""))).expect("text");
+        let page =
+            String::from_utf8(page::render(&grade, page::PageOwner::Submitter, Path::new("")))
+                .expect("text");
         assert!(page.contains(&line), "{page}");
         for (name, expected) in [
             ("results.json", &*line),

@@ -10,7 +10,7 @@ fn all_student_reports(grade: &Grade) -> Vec<(&'static str, String)> {
         .into_iter()
         .map(|(name, _)| (name, render_report(grade, name)))
         .collect();
-    let page = page::render(grade, &[], Path::new("/nowhere"));
+    let page = page::render(grade, page::PageOwner::Submitter, Path::new("/nowhere"));
     let page = String::from_utf8(page).expect("text");
     all.push(("the student's page", html_escape::decode_html_entities(&page).into_owned()));
     let read: classroom::ClassroomReport =

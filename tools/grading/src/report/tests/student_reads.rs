@@ -1,10 +1,10 @@
 //! Tests of the HTML report that a student gets.
 
 use super::*;
-use crate::final_score::FinalScore;
+use crate::{final_score::FinalScore, report::page::PageOwner};
 
-fn render_page(grade: &Grade, standings: &[FinalScore], out: &Path) -> String {
-    String::from_utf8(page::render(grade, standings, out)).expect("a page is text")
+fn render_page(grade: &Grade, owner: PageOwner<'_>, out: &Path) -> String {
+    String::from_utf8(page::render(grade, owner, out)).expect("a page is text")
 }
 
 /// Returns the result of a student who was two days late, with these final points.
@@ -17,13 +17,15 @@ fn late_student_score(points: f64) -> FinalScore {
         late_points: 2.0,
         reason: String::new(),
         points: Some(points),
+        points_max: Some(10.5),
     }
 }
 
 /// For a lost point, the page shows which rule was broken and the command that replays the run.
 #[test]
 fn the_page_shows_the_failure_and_the_replay_command() {
-    let page = render_page(&grade_with_mixed_results(), &[], Path::new("/nowhere"));
+    let page =
+        render_page(&grade_with_mixed_results(), PageOwner::Submitter, Path::new("/nowhere"));
     for part in [
         "<h1>3.83 <small>of 10.5 points</small></h1>",
         "<p class=\"rule\">no &lt;leader&gt; &amp; &quot;term&quot; at seed hidden seed\nsecond line",
@@ -49,7 +51,7 @@ fn tests_with_the_same_failure_are_shown_together() {
     };
     let page = render_page(
         &example_grade(vec![failed("TestA"), failed("TestB")]),
-        &[],
+        PageOwner::Submitter,
         Path::new("/nowhere"),
     );
     assert_eq!(
@@ -66,7 +68,7 @@ fn students_do_not_see_notes_about_missing_sandbox_features() {
     for (name, bytes) in crate::report::render_student_reports(&grade) {
         assert!(!String::from_utf8_lossy(&bytes).contains("Landlock"), "{name}");
     }
-    assert!(!render_page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
+    assert!(!render_page(&grade, PageOwner::Submitter, Path::new("/nowhere")).contains("Landlock"));
 }
 
 #[test]
@@ -76,7 +78,7 @@ fn a_preview_shows_no_versions() {
         grade.version.is_preview = is_preview;
         let reports = crate::report::render_student_reports(&grade).into_iter();
         let reports: Vec<u8> = reports.flat_map(|(_, bytes)| bytes).collect();
-        let page = render_page(&grade, &[], Path::new("/nowhere"));
+        let page = render_page(&grade, PageOwner::Submitter, Path::new("/nowhere"));
         for text in [&*String::from_utf8_lossy(&reports), &page] {
             assert_eq!(text.contains(&grade.version.tests), !is_preview, "{text}");
             assert_eq!(text.contains(&grade.version.policy), !is_preview, "{text}");
@@ -84,29 +86,27 @@ fn a_preview_shows_no_versions() {
     }
 }
 
-/// The page explains late days and corrections. If team members' points differ, it shows the points
-/// from the tests and each member's own.
 #[test]
 fn late_days_and_corrections_are_explained() {
+    let render = |owner| render_page(&grade_with_mixed_results(), owner, Path::new("/nowhere"));
+    let late = late_student_score(18.0);
+    let page = render(PageOwner::Student(&late));
+    assert!(page.contains("<p>Zoë &lt;b&gt;</p><h1>18 <small>"), "{page}");
+    let text = "The tests gave 20 points. 2 days late, 1 of them excused: 2 points deducted.";
+    assert!(page.contains(text) && !page.contains("ada &amp; bob"), "{page}");
     let corrected =
         FinalScore { reason: "accepted at home".to_owned(), ..late_student_score(28.0) };
-    let one = render_page(
-        &grade_with_mixed_results(),
-        &[late_student_score(18.0)],
-        Path::new("/nowhere"),
-    );
-    assert!(one.contains("<h1>18 <small>"), "{one}");
-    assert!(one.contains("<strong>Zoë &lt;b&gt;: 18 points</strong>; the tests gave 20. 2 days late, 1 of them excused: 2 points deducted."), "{one}");
-    let team = render_page(
-        &grade_with_mixed_results(),
-        &[late_student_score(18.0), corrected],
-        Path::new("/nowhere"),
-    );
-    assert!(
-        team.contains("<h1>3.83 <small>")
-            && team.contains("Corrected by the staff: accepted at home."),
-        "{team}"
-    );
+    let page = render(PageOwner::Student(&corrected));
+    assert!(page.contains("Corrected by the staff: accepted at home."), "{page}");
+    let page = render(PageOwner::Nobody);
+    assert!(page.contains("<p>Points from the tests</p><h1>3.83 <small>"), "{page}");
+}
+
+#[test]
+fn an_unfinished_grading_shows_no_score() {
+    let grade = Grade { finished: false, ..grade_with_mixed_results() };
+    let page = render_page(&grade, PageOwner::Submitter, Path::new("/nowhere"));
+    assert!(page.contains("<h1>Not graded yet</h1>"), "{page}");
 }
 
 /// The page is safe to send. The test embeds a diagram with every character that could end its
@@ -119,7 +119,7 @@ fn an_embedded_diagram_cannot_escape_its_iframe() {
     let mut grade = grade_with_mixed_results();
     grade.tests[2].cause = vec!["S0 crashes".to_owned(), "broken: no leader".to_owned()];
     grade.tests[2].picture = "cause.html".to_owned();
-    let shown = render_page(&grade, &[], folder.path());
+    let shown = render_page(&grade, PageOwner::Submitter, folder.path());
     assert!(shown.contains("<pre>S0 crashes\nbroken: no leader</pre>"), "{shown}");
     let (_, frame) = shown.split_once("sandbox=\"allow-scripts\" srcdoc=\"").expect("a frame");
     let (inside, _) = frame.split_once("\"></iframe>").expect("it ends");
@@ -132,7 +132,7 @@ fn an_embedded_diagram_cannot_escape_its_iframe() {
     );
     grade.tests[2].visibility = Visibility::Hidden;
     assert!(
-        !render_page(&grade, &[], folder.path()).contains("<iframe"),
+        !render_page(&grade, PageOwner::Submitter, folder.path()).contains("<iframe"),
         "the page must not show the diagram of a hidden test"
     );
 }

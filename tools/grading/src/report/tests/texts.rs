@@ -131,7 +131,9 @@ fn the_cause_and_the_replay_command_are_never_cut_off() {
     let mut test = example_test_grade("raft1", "TestBackup3B", 0.0, 1.0, vec![run]);
     test.diagnosis = vec!["a call hangs:".to_owned(), "cause: the trace shows this".to_owned()];
     let grade = example_grade(vec![test]);
-    let page = String::from_utf8(page::render(&grade, &[], Path::new("/nowhere"))).expect("text");
+    let page =
+        String::from_utf8(page::render(&grade, page::PageOwner::Submitter, Path::new("/nowhere")))
+            .expect("text");
     let (above_details, _) = page.split_once("<details>").expect("it has the full report");
     for text in [above_details, &render_report(&grade, "summary.md")] {
         for part in ["cause: the test has proved this", "cause: the trace shows this", "SEED=7"] {
