@@ -91,7 +91,7 @@ impl Overview<'_> {
 /// Returns whether a text is a page that this or an earlier version has rendered.
 pub(super) fn is_overview(text: &str) -> bool {
     text.contains(&format!("<meta name=\"generator\" content=\"{GENERATOR}\">"))
-        || text.contains("<title>Grades</title><style>") && text.contains("tr.not-graded td")
+        || text.contains("<title>Grades</title>") && text.contains("tr.not-graded td")
 }
 
 /// Returns the CSS class of a row that stands out.

@@ -23,8 +23,12 @@ pub(super) fn write_pages(
     only: Option<usize>,
 ) -> io::Result<()> {
     let is_affected = |student: &usize| only.is_none_or(|one| rows[one].students.contains(student));
-    for record in (0..records.len()).filter(is_affected).map(|student| &records[student]) {
-        write_page(&batch.out.join(&record.page), &render_student_page(batch, record))?;
+    for (student, record) in records.iter().enumerate() {
+        let file = batch.out.join(&record.page);
+        // Another shard may have removed a page that the tables of this shard still refer to.
+        if is_affected(&student) || !file.exists() {
+            write_page(&file, &render_student_page(batch, record))?;
+        }
     }
     let owned: HashSet<_> = records.iter().map(|record| batch.out.join(&record.page)).collect();
     for (index, (row, submission)) in rows.iter().zip(&batch.submissions).enumerate() {
