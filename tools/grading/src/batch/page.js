@@ -1,12 +1,10 @@
-// Sorts each table by a column, and filters the rows of the main table. The choices are kept for
-// the browser's tab, so they survive a visit to a student's page.
-const storageKey = `grades ${location.pathname}`;
+// Sorts each table by a column, and filters the rows of the main table. The choices are kept in the
+// page's address, which the Back button restores. Session storage is unreliable for local files.
 const choices = { filter: '', orders: {} };
-// A browser may deny storage to local files. The page then only forgets the choices.
-try { Object.assign(choices, JSON.parse(sessionStorage.getItem(storageKey))); } catch {}
-const saveChoices = () => {
-  try { sessionStorage.setItem(storageKey, JSON.stringify(choices)); } catch {}
-};
+// An address without valid choices leaves the defaults.
+try { Object.assign(choices, JSON.parse(decodeURIComponent(location.hash.slice(1)))); } catch {}
+const saveChoices = () =>
+  history.replaceState(null, '', `#${encodeURIComponent(JSON.stringify(choices))}`);
 
 // Empty cells come last in both directions.
 const collator = new Intl.Collator(undefined, { numeric: true });

@@ -18,6 +18,13 @@ fn visible_names(page: &mut BrowserPage) -> serde_json::Value {
     )
 }
 
+/// Leaves the page and loads its address again, as the Back button does for a local file.
+fn leave_and_return(page: &mut BrowserPage) {
+    let address = page.evaluate("location.href");
+    page.navigate_to("about:blank");
+    page.navigate_to(address.as_str().expect("an address"));
+}
+
 /// Grades the class, and opens its overview. Also returns the overview's address.
 fn open_overview(stage: &Fixture) -> Option<(BrowserPage, String)> {
     for (name, points) in [("team #1?", 20.0), ("bob_2_5_old", 20.0), ("bob_2_6_new", 9.0)] {
@@ -40,8 +47,7 @@ fn the_overview_can_be_filtered_and_sorted_and_all_its_links_work() {
     assert_eq!(visible_names(&mut page), "Bob Ada Zoë Cyd Di");
 
     // With only the keyboard: pass the link to the workbook, filter, and sort by the points.
-    page.navigate_to("about:blank");
-    page.navigate_to(&address);
+    leave_and_return(&mut page);
     assert_eq!(visible_names(&mut page), "Bob Ada Zoë Cyd Di", "the order must be kept");
     ["Tab", "Tab"].into_iter().for_each(|key| page.press_key(key));
     page.type_text("TEAM");
@@ -51,6 +57,9 @@ fn the_overview_can_be_filtered_and_sorted_and_all_its_links_work() {
     page.click("#filter");
     page.type_text(" zoe");
     assert_eq!(visible_names(&mut page), "Zoë");
+
+    leave_and_return(&mut page);
+    assert_eq!(visible_names(&mut page), "Zoë", "the filter must be kept");
 
     let links = page.evaluate("[...document.links].map(link => link.href)");
     let links = links.as_array().expect("a list").iter().filter_map(|link| link.as_str());
@@ -66,6 +75,4 @@ fn the_overview_can_be_filtered_and_sorted_and_all_its_links_work() {
         ["18 of 20 points", "14 of 20 points", "9 of 20 points", "Not graded", "Not graded"];
     let submissions = ["9 of 20 points", "error: no such lab", "20 of 20 points"];
     assert_eq!(headings.collect_vec(), [&students[..], &submissions].concat());
-    page.navigate_to(&address);
-    assert_eq!(visible_names(&mut page), "Zoë", "the filter must be kept");
 }
