@@ -12,14 +12,23 @@ use runner::{
 use super::{
     CheckResult,
     cli::CheckArgs,
+    json::Json,
     lines::{HistoryLine, Outcome},
     models::{ModelInput, ModelOutput, Translator},
+    origin::{Origin, ValueHash, WriteAttempts},
 };
 
-/// The operations of a history, and two lists in the same order: each operation's line number in
-/// the file, and the note that shows the extra fields of that line.
-type OperationsWithLineInfo<W> =
-    (Vec<Operation<ModelInput<W>, ModelOutput<W>>>, (Vec<usize>, Vec<String>));
+/// A history as the checker needs it, and what the report says about its lines.
+struct TranslatedHistory<W: Translator> {
+    operations: Vec<Operation<ModelInput<W>, ModelOutput<W>>>,
+    /// For each operation, its line number in the file and the value that it has found.
+    lines: Vec<(usize, Option<ValueHash>)>,
+    /// For each operation, the extra fields of its line. This is empty without `--out`, because
+    /// only the HTML page shows these notes, and they double the memory use.
+    notes: Vec<String>,
+    counts: OutcomeCounts,
+    writes: WriteAttempts,
+}
 
 /// The number of operations with each outcome, including those that cannot affect the verdict.
 #[derive(Default)]
@@ -40,15 +49,7 @@ impl OutcomeCounts {
 
     fn print(&self) -> io::Result<()> {
         let Self { succeeded, failed, unknown } = self;
-        print_line(&format!(
-            "outcomes: {succeeded} succeeded, {failed} failed, {unknown} unknown"
-        ))?;
-        if *succeeded == 0 {
-            print_note(
-                "warning: no operation succeeded, so this history does not show that the store works",
-            );
-        }
-        Ok(())
+        print_line(&format!("outcomes: {succeeded} succeeded, {failed} failed, {unknown} unknown"))
     }
 }
 
@@ -58,9 +59,7 @@ pub(crate) fn check_and_print_verdict<W: Translator>(
     args: &CheckArgs,
     lines: impl Iterator<Item = Result<HistoryLine>>,
 ) -> CheckResult {
-    let mut counts = OutcomeCounts::default();
-    let lines = lines.map(|line| line.inspect(|line| counts.add(W::outcome(line))));
-    let (history, (lines, notes)) = translate_lines(translator, lines, args.out.is_some())?;
+    let history = translate_lines(translator, lines, args)?;
     if let Some(assumption) = translator.assumption() {
         print_note(&format!("note: {assumption}"));
     }
@@ -71,41 +70,54 @@ pub(crate) fn check_and_print_verdict<W: Translator>(
         // No option could raise a limit on states, and the memory limit bounds them anyway.
         states: u64::MAX,
     };
-    let report = check(&model, &history, &budget);
-    Ok(print_verdict::<W>(&model, args, &history, (&lines, notes), &report, &counts))
+    let mut report = check(&model, &history.operations, &budget);
+    // Even a store that never answers is linearizable, so such a history proves nothing.
+    if history.counts.succeeded == 0 && report.verdict == Verdict::Ok {
+        report.verdict = Verdict::Unknown;
+    }
+    Ok(print_verdict(&model, args, history, &report))
 }
 
-/// Converts lines to operations. A line's extra fields are kept as a note only if `with_notes` is
-/// set. Only the HTML page shows these notes, and they double the memory use.
+/// Converts lines to operations.
 fn translate_lines<W: Translator>(
     translator: &mut W,
     lines: impl Iterator<Item = Result<HistoryLine>>,
-    with_notes: bool,
-) -> Result<OperationsWithLineInfo<W>> {
-    let (mut history, mut numbers, mut notes) = (Vec::new(), Vec::new(), Vec::new());
+    args: &CheckArgs,
+) -> Result<TranslatedHistory<W>> {
+    let mut history = TranslatedHistory {
+        operations: Vec::new(),
+        lines: Vec::new(),
+        notes: Vec::new(),
+        counts: OutcomeCounts::default(),
+        writes: WriteAttempts::default(),
+    };
+    let initial = args.initial.as_ref().unwrap_or(&Json::Null);
     for line in lines {
         let line = line?;
         let parsed =
             translator.operation(&line).with_context(|| format!("line {}", line.number))?;
+        let outcome = W::outcome(&line);
+        history.counts.add(outcome);
+        history.writes.record(&line, outcome);
         if let Some(operation) = parsed {
-            history.push(operation);
-            numbers.push(line.number);
-            notes.extend(with_notes.then(|| format_extra_fields(&line.extra_fields)));
+            history.operations.push(operation);
+            history.lines.push((line.number, history.writes.value_found_by(&line, initial)));
+            history
+                .notes
+                .extend(args.out.as_ref().map(|_| format_extra_fields(&line.extra_fields)));
         }
     }
-    Ok((history, (numbers, notes)))
+    Ok(history)
 }
 
 /// Prints the verdict, writes the page, and returns the exit code.
 fn print_verdict<W: Translator>(
     model: &W::Model,
     args: &CheckArgs,
-    history: &[Operation<ModelInput<W>, ModelOutput<W>>],
-    (lines, notes): (&[usize], Vec<String>),
+    history: TranslatedHistory<W>,
     report: &Report,
-    counts: &OutcomeCounts,
 ) -> io::Result<u8> {
-    let size = format!("{} operations on {} keys", history.len(), report.parts.len());
+    let size = format!("{} operations on {} keys", history.operations.len(), report.parts.len());
     let code = match report.verdict {
         Verdict::Ok => {
             print_line(&format!("linearizable: {size}"))?;
@@ -113,22 +125,27 @@ fn print_verdict<W: Translator>(
         }
         Verdict::Illegal => {
             print_line(&format!("not linearizable: {size}"))?;
-            for text in explain_violation::<W>(model, history, lines, report) {
+            for text in explain_violation(model, &history, report) {
                 print_line(&text)?;
             }
             FAILED
         }
         Verdict::Unknown => {
-            let limit = report.stopped_by.map_or_else(String::new, |limit| format!(": {limit}"));
-            print_line(&format!("undecided: {size}{limit}"))?;
+            let reason = match report.stopped_by {
+                Some(limit) => format!(": {limit}"),
+                None if history.counts.succeeded == 0 => ": no operation succeeded".to_owned(),
+                None => String::new(),
+            };
+            print_line(&format!("undecided: {size}{reason}"))?;
             HARNESS_FAULT
         }
     };
-    counts.print()?;
+    history.counts.print()?;
     if let Some(page) = &args.out {
         let caption = Caption::titled(&args.history.display().to_string());
-        let history: Vec<_> = history.iter().cloned().zip(notes).map(with_note).collect();
-        write_html(page, &ModelWithNotes(model), &history, report, &[], &caption)?;
+        let operations: Vec<_> =
+            history.operations.into_iter().zip(history.notes).map(with_note).collect();
+        write_html(page, &ModelWithNotes(model), &operations, report, &[], &caption)?;
         print_line(&format!("page: {}", page.display()))?;
     }
     Ok(code)
@@ -138,29 +155,35 @@ fn print_verdict<W: Translator>(
 /// answer is impossible in every order, and count the operations that returned before it.
 fn explain_violation<W: Translator>(
     model: &W::Model,
-    history: &[Operation<ModelInput<W>, ModelOutput<W>>],
-    lines: &[usize],
+    history: &TranslatedHistory<W>,
     report: &Report,
 ) -> Vec<String> {
     let Some((part, bad)) = report.illegal_part().and_then(|part| Some((part, part.first_bad?)))
     else {
         return Vec::new();
     };
-    let Operation { client, input, output, call, ret } = &history[bad];
+    let TranslatedHistory { operations, lines, writes, .. } = history;
+    let (Operation { client, input, output, call, ret }, (line, found)) =
+        (&operations[bad], lines[bad]);
     let what = model.describe_operation(input, output);
-    let seen = part.operations.iter().filter(|&&index| history[index].ret < *ret).count();
+    let seen = part.operations.iter().filter(|&&index| operations[index].ret < *ret).count();
     let mut reason = vec![
-        format!(
-            "  line {}, client {client}, called at {call}, returned at {ret}: {what}",
-            lines[bad]
-        ),
+        format!("  line {line}, client {client}, called at {call}, returned at {ret}: {what}"),
         "  no order of the operations explains this answer".to_owned(),
         format!("  the {seen} operations on this key that returned earlier can all be explained"),
     ];
-    let mut others = part.operations.iter().map(|&index| &history[index]);
-    let follows_write =
-        others.any(|other| other.call <= *ret && model.forgets(&other.input, &other.output));
-    reason.extend(W::hint(output, follows_write).map(|hint| format!("  {hint}")));
+    let hint = match found.and_then(|value| writes.origin(value, *ret)) {
+        Some(Origin::FailedWrite { line }) => Some(format!(
+            "the operation in line {line} tried to write this value, but is recorded as failed"
+        )),
+        Some(Origin::NeverWritten) if W::HAS_INITIAL_VALUE => Some(
+            "no operation tried to write this value; if the register starts with it, pass it as \
+             `--initial`"
+                .to_owned(),
+        ),
+        _ => W::hint(output).map(str::to_owned),
+    };
+    reason.extend(hint.map(|hint| format!("  {hint}")));
     reason
 }
 

@@ -129,4 +129,5 @@ however long they are: 1, 1.0 and 10e-1 are equal. Letter case does not matter i
 and at most 256 MB. One EDN event may be at most 4 MB.
 
 Exit codes: 0 linearizable, 1 not linearizable, 2 wrong usage or an invalid
-history, 5 undecided, 141 standard output was closed."#;
+history, 5 undecided because a limit was reached or no operation succeeded,
+141 standard output was closed."#;

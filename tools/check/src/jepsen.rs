@@ -159,13 +159,20 @@ impl HistoryBuilder {
                 line.number
             );
         }
+        if let Some(key) = event.take("key").filter(|key| *key != Json::Null)
+            && key.clone().into_unquoted_string() != line.key
+        {
+            bail!(
+                "the completion has the key {key}, but its invocation in line {} does not",
+                line.number
+            );
+        }
         let value = event.take("value").unwrap_or(Json::Null);
         *result = (outcome == Outcome::Done).then_some(value);
         line.number = number;
         line.outcome = outcome;
         line.ret = (outcome != Outcome::Unknown).then_some(position);
         if self.options.keep_extra_fields {
-            event.take("key");
             line.extra_fields =
                 event.0.into_iter().map(|(name, value)| (name, value.to_string())).collect();
         }
@@ -230,19 +237,7 @@ impl HistoryBuilder {
         if self.calls.is_empty() {
             print_note("note: the history contains no client operations");
         }
-        let independent = self.options.independent.unwrap_or_else(|| {
-            let detected = !self.has_key_field
-                && !self.calls.is_empty()
-                && self.calls.iter().all(RecordedOperation::has_key);
-            if detected {
-                print_note(
-                    "note: the field `value` of each event is read as a pair [key value]; \
-                     `--independent=false` turns this off",
-                );
-            }
-            detected
-        });
-        self.check_completions_of_writes(independent)?;
+        let independent = self.options.independent.map_or_else(|| self.detect_keys(), Ok)?;
         let finish = |call: RecordedOperation| {
             let number = call.line.number;
             call.into_line(independent).with_context(|| format!("line {number}"))
@@ -250,40 +245,44 @@ impl HistoryBuilder {
         self.calls.into_iter().map(finish).collect()
     }
 
-    /// Looks for writes whose completion has another value than their invocation. Fails if the
-    /// store supplied a part of the value, and otherwise notes that the completion is not used.
-    fn check_completions_of_writes(&self, independent: bool) -> Result<()> {
-        let mut first_difference = None;
-        for RecordedOperation { line, result } in &self.calls {
-            let (Some(invoked), Some(completed)) = (&line.value, result) else { continue };
-            let pair = invoked.as_pair().filter(|_| independent);
-            let argument = pair.map_or(invoked, |[_, argument]| argument);
-            if line.canonical_op_name() == "read" || *argument == Json::Null || invoked == completed
-            {
-                continue;
-            }
-            let HistoryLine { number, op, .. } = line;
-            let difference = || {
-                format!(
-                    "line {number}: `{op}` was invoked with {invoked}, but completed with {completed}"
-                )
-            };
-            if fills_in_nil(invoked, completed) {
-                bail!(
-                    "{}; no model supports a store that fills in a part of the value, such as a version",
-                    difference()
-                );
-            }
-            first_difference.get_or_insert_with(difference);
+    /// Returns whether the values are pairs `[key value]`. Fails if only some of them are, unless
+    /// the reads show that the pairs are the values of a single register.
+    fn detect_keys(&self) -> Result<bool> {
+        let with_key = self.calls.iter().find(|call| call.has_key());
+        let Some(with_key) = with_key.filter(|_| !self.has_key_field) else { return Ok(false) };
+        let Some(without_key) = self.calls.iter().find(|call| !call.has_key()) else {
+            print_note(
+                "note: the field `value` of each event is read as a pair [key value]; \
+                 `--independent=false` turns this off",
+            );
+            return Ok(true);
+        };
+        let difference = format!(
+            "the operation in line {} was invoked with a value of the form [key value], but the \
+             one in line {} was not",
+            with_key.line.number, without_key.line.number
+        );
+        let mut reads = self.calls.iter().filter(|call| call.line.canonical_op_name() == "read");
+        if reads.clone().next().is_none() || reads.any(RecordedOperation::has_key) {
+            bail!("{difference}; correct it, or pass `--independent=false` if there are no keys");
         }
-        if let Some(difference) = first_difference {
-            print_note(&format!(
-                "note: {difference}; in all such cases the value of the invocation is checked, \
-                 whereas Knossos uses that of the completion"
-            ));
-        }
-        Ok(())
+        print_note(&format!("note: the history is read without independent keys: {difference}"));
+        Ok(false)
     }
+}
+
+/// Fails if a write is confirmed with another value than it was invoked with, because the history
+/// then does not say which of them the store holds.
+fn check_completion(op: &str, invoked: &Json, completed: &Json) -> Result<()> {
+    if *completed == Json::Null || completed == invoked {
+        return Ok(());
+    }
+    let reason = if fills_in_nil(invoked, completed) {
+        "no model supports a store that fills in a part of the value, such as a version"
+    } else {
+        "a completion must have the same value as its invocation, or nil"
+    };
+    bail!("`{op}` was invoked with {invoked}, but completed with {completed}; {reason}");
 }
 
 /// Returns whether `completed` has a value in a place where `invoked` has `nil`.
@@ -314,12 +313,9 @@ impl RecordedOperation {
         let is_read = line.canonical_op_name() == "read";
         if independent {
             let (key, argument) = split_key_value_pair(line.value.take().unwrap_or(Json::Null))?;
-            // The value in a write's completion is ignored, unless the invocation has no value.
-            result = match result
-                .filter(|_| is_read || argument == Json::Null)
-                .map(split_key_value_pair)
-                .transpose()?
-            {
+            // A completion need not repeat the key and the value of a write.
+            let completed = result.filter(|result| is_read || *result != Json::Null);
+            result = match completed.map(split_key_value_pair).transpose()? {
                 Some((other, _)) if other != key => {
                     bail!("the invocation has the key {key}, but its completion has {other}");
                 }
@@ -328,8 +324,11 @@ impl RecordedOperation {
             line.key = key.into_unquoted_string();
             line.value = Some(argument);
         }
-        if is_read || (result.is_some() && matches!(line.value, None | Some(Json::Null))) {
-            line.value = result;
+        match (&line.value, result) {
+            (_, result) if is_read => line.value = result,
+            (None | Some(Json::Null), result @ Some(_)) => line.value = result,
+            (Some(invoked), Some(completed)) => check_completion(&line.op, invoked, &completed)?,
+            _ => {}
         }
         Ok(line)
     }

@@ -13,7 +13,7 @@ use serde_json::value::RawValue;
 pub(crate) const DEPTH_MAX: usize = 100;
 
 /// A JSON value. Equality ignores notation and field order, so `1`, `1.0` and `10e-1` are equal.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Json {
     Null,
     Bool(bool),
@@ -24,7 +24,7 @@ pub(crate) enum Json {
 }
 
 /// A number of arbitrary precision: `digits` times ten to the power of `exponent`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Number {
     is_negative: bool,
     /// The decimal digits, without leading or trailing zeros. Empty if the number is zero.

@@ -9,6 +9,7 @@
 //! | `json` | compares values exactly |
 //! | `guess` | chooses a model from the operations |
 //! | `models`, `bank`, `versioned` | translate operations for a model |
+//! | `origin` | finds the writes of a value that no order explains |
 //! | `answer` | prints the verdict and writes the page |
 //!
 //! This is a separate program, so that a student who tests a lab need not compile it. Start reading
@@ -25,6 +26,7 @@ mod jepsen;
 mod json;
 mod lines;
 mod models;
+mod origin;
 mod versioned;
 
 use std::{io, process::ExitCode};

@@ -19,6 +19,9 @@ use super::{
 pub(crate) trait Translator {
     type Model: Model;
 
+    /// Whether `--initial` sets the value that each key starts with.
+    const HAS_INITIAL_VALUE: bool = false;
+
     /// Returns the model against which the history is checked.
     fn model(&self) -> Self::Model;
 
@@ -36,17 +39,11 @@ pub(crate) trait Translator {
         None
     }
 
-    /// Returns advice for a non-linearizable answer that may be due to a mistake in the file or in
-    /// the options. `follows_write` is true if a write to the same key was called before the answer
-    /// came.
-    fn hint(_answer: &ModelOutput<Self>, _follows_write: bool) -> Option<&'static str> {
+    /// Returns advice for a non-linearizable answer that may be due to a mistake in the file.
+    fn hint(_answer: &ModelOutput<Self>) -> Option<&'static str> {
         None
     }
 }
-
-/// The hint for a history in which a register seems to hold a value before the first write.
-const INITIAL_VALUE_HINT: &str =
-    "no write precedes this answer; if the register starts with a value, pass that as `--initial`";
 
 /// The hint for a refused compare-and-set.
 const REFUSED_CAS_HINT: &str = "`\"ok\":false` on a cas states that the register held another value; for a cas that \
@@ -108,7 +105,7 @@ impl HistoryLine {
     }
 
     /// Returns the value that a read saw, which is `null` if nothing had been written.
-    fn returned_value(&self) -> &Json {
+    pub(crate) fn returned_value(&self) -> &Json {
         self.value.as_ref().unwrap_or(&Json::Null)
     }
 }
@@ -156,6 +153,8 @@ pub(crate) struct RegisterTranslator;
 impl Translator for RegisterTranslator {
     type Model = KvModel;
 
+    const HAS_INITIAL_VALUE: bool = true;
+
     fn model(&self) -> KvModel {
         KvModel
     }
@@ -174,10 +173,6 @@ impl Translator for RegisterTranslator {
             value => value.to_string(),
         };
         Ok(Some(kv_operation(line, op, text)))
-    }
-
-    fn hint(_: &String, follows_write: bool) -> Option<&'static str> {
-        (!follows_write).then_some(INITIAL_VALUE_HINT)
     }
 }
 
@@ -227,6 +222,8 @@ impl CasTranslator {
 impl Translator for CasTranslator {
     type Model = CasModel;
 
+    const HAS_INITIAL_VALUE: bool = true;
+
     fn model(&self) -> CasModel {
         let mut texts: Vec<_> =
             self.numbers.iter().map(|(text, &number)| (number, text.clone())).collect();
@@ -253,11 +250,8 @@ impl Translator for CasTranslator {
         Ok(Some(operation(line, CasInput { key: line.key.clone(), what }, output)))
     }
 
-    fn hint(answer: &RegisterOutput, follows_write: bool) -> Option<&'static str> {
-        match answer {
-            RegisterOutput::Done(false) => Some(REFUSED_CAS_HINT),
-            _ => (!follows_write).then_some(INITIAL_VALUE_HINT),
-        }
+    fn hint(answer: &RegisterOutput) -> Option<&'static str> {
+        (*answer == RegisterOutput::Done(false)).then_some(REFUSED_CAS_HINT)
     }
 }
 

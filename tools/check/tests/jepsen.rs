@@ -11,7 +11,8 @@ fn assert_check_result(history: impl AsRef<[u8]>, options: &[&str], code: i32, e
     check_with_file_name("history", history, options, code, expected);
 }
 
-/// Like `check`, but saves the history under the file name `name`.
+/// Like [`assert_check_result`], but saves the history under the file name `name`, and returns the
+/// output.
 #[track_caller]
 fn check_with_file_name(
     name: &str,
@@ -19,7 +20,7 @@ fn check_with_file_name(
     options: &[&str],
     code: i32,
     expected: &[&str],
-) {
+) -> String {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join(name), &history).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_lab-check"));
@@ -30,6 +31,7 @@ fn check_with_file_name(
     for text in expected {
         assert!(printed.contains(text), "{text:?} is missing in:\n{printed}");
     }
+    printed
 }
 
 /// Expands events of the form `PROCESS TYPE F VALUE`, separated by `|`, to lines of EDN.
@@ -157,7 +159,7 @@ fn nemesis_events_are_ignored() {
         0,
         &["1 operations"],
     );
-    assert_check_result(expand_to_edn(nemesis), &[], 0, &["no client operations"]);
+    assert_check_result(expand_to_edn(nemesis), &[], 5, &["no client operations"]);
 }
 
 #[test]
@@ -376,14 +378,85 @@ fn an_escape_sequence_equals_its_character() {
 }
 
 #[test]
-fn a_completion_with_another_value_is_refused_or_noted() {
+fn a_completion_with_another_value_is_refused() {
     let versioned = "0 invoke write [0 [nil 3]] | 0 ok write [0 [1 3]] \
                      | 0 invoke read [0 [nil nil]] | 0 ok read [0 [1 3]]";
     for options in [&[][..], &["--independent=false"]] {
         assert_check_result(expand_to_edn(versioned), options, 2, &["line 2", "fills in"]);
     }
-    let acknowledged = "0 invoke write 7 | 0 ok write :done | 0 invoke read nil | 0 ok read 7";
-    assert_check_result(expand_to_edn(acknowledged), &[], 0, &["note: line 2", "Knossos"]);
+    for (events, code) in [
+        ("0 invoke write 1 | 0 ok write 2", 2),
+        ("0 invoke write 1 | 0 ok write :done", 2),
+        ("0 invoke cas [nil 1] | 0 ok cas [nil 2]", 2),
+        ("0 invoke write [0 1] | 0 ok write [0 2]", 2),
+        ("0 invoke write [0 1] | 0 ok write [9 1]", 2),
+        (r#"0 invoke append "a" | 0 ok append "b""#, 2),
+        ("0 invoke write 1 :key 0 | 0 ok write 1 :key 9", 2),
+        // These completions confirm no value at all.
+        ("0 invoke write 1 | 0 ok write nil", 0),
+        ("0 invoke write [0 1] | 0 ok write nil", 0),
+        ("0 invoke write [0 1] | 0 ok write [0 nil]", 0),
+    ] {
+        let expected = if code == 2 { "line 2: " } else { "linearizable" };
+        assert_check_result(expand_to_edn(events), &[], code, &[expected]);
+    }
+}
+
+#[test]
+fn one_value_without_a_key_does_not_silently_turn_keys_off() {
+    let writes =
+        "0 invoke write [1 5] | 0 ok write [1 5] | 0 invoke write [2 6] | 0 ok write [2 6]";
+    let read = "0 invoke read [1 nil] | 0 ok read [1 5]";
+    for rest in [
+        format!("1 invoke cas [2 6 7] | 1 fail cas [2 6 7] | {read}"),
+        format!("1 invoke read nil | 1 ok read [2 6] | {read}"),
+        "1 invoke write 7 | 1 ok write 7".to_owned(),
+    ] {
+        let history = expand_to_edn(&format!("{writes} | {rest}"));
+        assert_check_result(history, &[], 2, &["line 2", "line 6", "--independent=false"]);
+    }
+    // No read names a key, so the pairs can only be the values of one register.
+    let history = expand_to_edn(&format!("{writes} | 1 invoke read nil | 1 ok read [2 6]"));
+    assert_check_result(history, &[], 0, &["on 1 keys", "without independent keys"]);
+}
+
+/// Each history ends with an operation that finds the value 8, which no order explains.
+#[test]
+fn the_hint_says_whether_anybody_tried_to_write_the_value() {
+    const FAILED: &str = "in line 2 tried to write this value";
+    const INITIAL: &str = "--initial";
+    let read = "1 invoke read nil | 1 ok read 8";
+    for (events, hint) in [
+        (format!("0 invoke write 8 | 0 fail write 8 | {read}"), Some(FAILED)),
+        (format!("0 invoke cas [nil 8] | 0 fail cas [nil 8] | {read}"), Some(FAILED)),
+        (
+            "0 invoke write 8 | 0 fail write 8 | 1 invoke cas [8 9] | 1 ok cas [8 9]".to_owned(),
+            Some(FAILED),
+        ),
+        (
+            r#"0 invoke put "8" | 0 fail put "8" | 1 invoke get nil | 1 ok get "8""#.to_owned(),
+            Some(FAILED),
+        ),
+        (read.to_owned(), Some(INITIAL)),
+        (format!("0 invoke write 7 | {read} | 0 ok write 7"), Some(INITIAL)),
+        (format!("0 invoke write 8 :key 2 | 0 fail write 8 | {read}"), Some(INITIAL)),
+        (format!("{read} | 0 invoke write 8 | 0 ok write 8"), None),
+        (format!("{read} | 0 invoke write 8 | 0 fail write 8"), None),
+        (
+            format!(
+                "0 invoke write 8 | 0 fail write 8 | 0 invoke write 8 | 0 ok write 8 \
+                 | {EVENTS_OF_WRITING_7} | {read}"
+            ),
+            None,
+        ),
+        // The register already starts with the value that this read finds.
+        (format!("{EVENTS_OF_WRITING_7} | 1 invoke read nil | 1 ok read nil"), None),
+    ] {
+        let printed = check_with_file_name("history", expand_to_edn(&events), &[], 1, &[]);
+        for text in [FAILED, INITIAL] {
+            assert_eq!(printed.contains(text), hint == Some(text), "{events}\n{printed}");
+        }
+    }
 }
 
 #[test]
@@ -400,14 +473,17 @@ fn the_assumed_total_of_a_bank_is_stated() {
 }
 
 #[test]
-fn outcomes_are_counted_and_a_history_without_a_success_gets_a_warning() {
+fn outcomes_are_counted_and_a_history_without_a_success_is_undecided() {
     let events = "1 invoke write 1 | 1 info write 1 | 2 invoke read nil | 2 fail read nil \
                   | 3 invoke read nil";
-    let expected = ["0 succeeded, 1 failed, 2 unknown", "warning: no operation succeeded"];
-    assert_check_result(expand_to_edn(events), &[], 0, &expected);
+    let expected = ["0 succeeded, 1 failed, 2 unknown", "undecided: ", "no operation succeeded"];
+    assert_check_result(expand_to_edn(events), &[], 5, &expected);
     assert_check_result(expand_to_edn(EVENTS_OF_WRITING_7), &[], 0, &["1 succeeded, 0 failed"]);
     let refused = r#"{"client":1,"op":"put","value":"a","version":1,"result":"ErrNoKey","call":1,"return":2}"#;
-    assert_check_result(refused, &["--model=versioned"], 0, &["0 succeeded, 1 failed"]);
+    assert_check_result(refused, &["--model=versioned"], 5, &["0 succeeded, 1 failed"]);
+    // A refusal that no order explains is a violation even so.
+    let refused = r#"{"client":1,"op":"cas","value":[null,1],"ok":false,"call":1,"return":2}"#;
+    assert_check_result(refused, &[], 1, &["0 succeeded, 1 failed"]);
 }
 
 #[test]
