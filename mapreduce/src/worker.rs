@@ -13,7 +13,9 @@ use std::{
 use anyhow::{Context, Result, anyhow, bail};
 use tarpc::context;
 
-pub use crate::real_jobs::worker_process::{Options, client, run, run_named};
+pub use crate::real_jobs::worker_process::{
+    Options, client, run, run_named, run_when_coordinator_starts,
+};
 use crate::{
     real_jobs::worker_process::JobFinder,
     rpc::{CoordinatorClient, Order, Report, TaskOrder},

@@ -21,14 +21,18 @@ struct Arguments {
     #[arg(long, value_name = "N", env = "MR_THREADS", hide_env = true)]
     threads: Option<NonZeroUsize>,
     /// Wait up to SECS seconds for a coordinator that has not started yet or is being restarted
-    #[arg(long, value_name = "SECS", default_value = "0", value_parser = command::seconds)]
-    retry: Duration,
+    /// [default: 3 for the start, and 0 for a restart]
+    #[arg(long, value_name = "SECS", value_parser = command::seconds, env = "MR_RETRY", hide_env = true)]
+    retry: Option<Duration>,
     /// Write one record per pair, even if the application could merge them first
     #[arg(long)]
     no_combine: bool,
     #[arg(long, hide = true)]
     die_before_rename: Option<u32>,
 }
+
+/// How long a worker waits for its coordinator to start listening, unless `--retry` is given.
+const START_WAIT_DEFAULT: Duration = Duration::from_secs(3);
 
 fn main() -> ExitCode {
     command::main(|arguments: Arguments| {
@@ -37,13 +41,14 @@ fn main() -> ExitCode {
         let options = worker::Options {
             coordinator: arguments.coordinator,
             threads: arguments.threads.unwrap_or_else(cores),
-            retry: arguments.retry,
+            retry: arguments.retry.unwrap_or_default(),
             combine: !arguments.no_combine,
             die_before_rename: arguments.die_before_rename,
         };
-        command::runtime()?.block_on(worker::run_named(
+        command::runtime()?.block_on(worker::run_when_coordinator_starts(
             &arguments.app.to_string_lossy(),
             app,
+            arguments.retry.unwrap_or(START_WAIT_DEFAULT),
             options,
         ))
     })

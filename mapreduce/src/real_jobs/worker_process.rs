@@ -63,7 +63,7 @@ pub struct Options {
 /// If the future is dropped, a running task may still write its files, but is not reported. The
 /// coordinator gives it to another worker.
 pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
-    run_with_app_name(None, app, options).await
+    run_with_app_name(None, app, options.retry, options).await
 }
 
 /// Works like [`run`], but only for a job whose application has this name, including its argument.
@@ -76,12 +76,30 @@ pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
 /// # Cancel safety
 /// The same as for [`run`].
 pub async fn run_named(name: &str, app: Box<dyn Application>, options: Options) -> Result<()> {
-    run_with_app_name(Some(name.to_owned()), app, options).await
+    run_when_coordinator_starts(name, app, options.retry, options).await
+}
+
+/// Works like [`run_named`], but waits up to `start_wait` for its first connection.
+/// [`Options::retry`] then applies only to a coordinator that is restarted.
+///
+/// # Errors
+/// Fails like [`run_named`].
+///
+/// # Cancel safety
+/// The same as for [`run`].
+pub async fn run_when_coordinator_starts(
+    name: &str,
+    app: Box<dyn Application>,
+    start_wait: Duration,
+    options: Options,
+) -> Result<()> {
+    run_with_app_name(Some(name.to_owned()), app, start_wait, options).await
 }
 
 async fn run_with_app_name(
     app_name: Option<String>,
     app: Box<dyn Application>,
+    start_wait: Duration,
     options: Options,
 ) -> Result<()> {
     let Budget { tasks, read_max } = descriptors::budget(options.threads);
@@ -98,7 +116,8 @@ async fn run_with_app_name(
         open_max: read_max,
         checks: TaskChecks::new(app_name, options.die_before_rename),
     };
-    let finder = JobFinder { options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
+    let finder =
+        JobFinder { options, start_wait, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
     let worker = Arc::new(Worker { runner, finder });
     futures::future::try_join_all((0..tasks.get()).map(|_| run_task_loop(&worker))).await.map(drop)
 }
@@ -129,6 +148,8 @@ async fn run_task_loop(worker: &Arc<Worker>) -> Result<()> {
 /// Finds the coordinator, and the folder with its job's files.
 pub(crate) struct JobFinder {
     options: Options,
+    /// How long to keep trying to connect for the first time.
+    start_wait: Duration,
     /// Whether any of the worker's connections has learned that the job is over. The others then
     /// stop looking for the coordinator, which may have exited.
     over: AtomicBool,
@@ -142,7 +163,8 @@ impl JobFinder {
     /// coordinator's socket is gone.
     async fn find_coordinator(&self, known: bool) -> Result<Option<CoordinatorClient>> {
         let address = &self.options.coordinator;
-        let deadline = Instant::now() + self.options.retry;
+        let wait = if known { self.options.retry } else { self.start_wait };
+        let deadline = Instant::now() + wait;
         loop {
             let error = match connect(address).await {
                 Ok(wire) => return Ok(Some(client_on_connection(wire))),
@@ -161,22 +183,25 @@ impl JobFinder {
                 return Ok(None);
             }
             if Instant::now() >= deadline {
-                bail!("no coordinator at {address}: {error}{}", self.missing_coordinator_advice());
+                bail!(
+                    "no coordinator at {address}: {error}{}",
+                    self.missing_coordinator_advice(wait)
+                );
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Returns advice for the user when no coordinator is found.
-    fn missing_coordinator_advice(&self) -> String {
+    /// Returns advice for the user when no coordinator was found within `wait`.
+    fn missing_coordinator_advice(&self, wait: Duration) -> String {
         let begin = match self.options.coordinator {
             Address::Unix(_) => "start `mrcoordinator FILE...` in this directory",
             Address::Tcp(_) => "start `mrcoordinator --listen ADDRESS FILE...` there",
         };
-        match self.options.retry.as_secs_f64() {
-            0.0 => format!("\n  {begin} first, or have the worker wait for it: --retry SECONDS"),
-            waited => format!(" (kept trying for {waited} s)\n  {begin}"),
-        }
+        format!(
+            " (kept trying for {} s)\n  {begin} first, or have the worker wait longer: --retry SECONDS",
+            wait.as_secs_f64()
+        )
     }
 
     /// Finds the job's files, either in the working directory or next to the coordinator's socket.

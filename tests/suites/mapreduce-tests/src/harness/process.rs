@@ -76,6 +76,8 @@ impl Process {
                 numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
             set_or_remove_env_var(&mut command, name, number.as_deref().map(OsStr::new));
         }
+        // The course's script starts workers after the job has ended, and waits for them to exit.
+        command.env("MR_RETRY", "0");
         // With one pipe for both streams, all lines keep their order.
         let (output, writer) = io::pipe().expect("a pipe can be made");
         let child = command
