@@ -58,14 +58,22 @@ pub trait Application: Send + Sync {
         Border::Whole
     }
 
-    /// Returns whether the input must be text. If so, a compressed file or an image makes the job
-    /// fail. Other applications receive the bytes of such a file unchanged.
+    /// Returns whether the input must be text. If so, a file with a NUL character, such as a
+    /// compressed file or an image, makes the job fail. Other applications receive the bytes of
+    /// such a file unchanged.
     fn needs_text(&self) -> bool {
         false
     }
 
+    /// Returns whether the input must be text in which every character is valid. If so, a file in
+    /// another encoding, such as Latin-1, makes the job fail too.
+    fn needs_valid_utf8(&self) -> bool {
+        self.splits_words()
+    }
+
     /// Returns whether `map` splits its input with [`for_each_word`](crate::for_each_word). If so,
-    /// a note names each input file in which a combining mark is split from its letter.
+    /// the input must be valid text, and a note names each input file in which a combining mark is
+    /// split from its letter.
     fn splits_words(&self) -> bool {
         false
     }

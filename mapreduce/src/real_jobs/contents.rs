@@ -1,18 +1,18 @@
 //! Reads the input of a map task, a file or a piece of one, and converts it to UTF-8.
 //!
 //! A byte order mark determines the file's encoding and is not part of the text. Without one, the
-//! encoding is UTF-8. Invalid bytes are left unchanged and act as word separators, and the user
-//! gets a note about them.
+//! encoding is UTF-8. Input that is not the text that the application needs is an error.
 
 use std::{
+    borrow::Cow,
     fs::File,
     io::{Read, Seek, SeekFrom},
     path::Path,
     sync::LazyLock,
 };
 
-use anyhow::{Context, Result, bail};
-use plain_text::{Encoding, NotText};
+use anyhow::{Context, Result, anyhow, bail};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use crate::{
     Application, Border, Split,
@@ -23,13 +23,13 @@ use crate::{
 /// The number of bytes read at a time when searching for a border (a place where the file may be
 /// cut). It is a whole number of code units in every encoding.
 const BORDER_SEARCH_BYTES: u64 = 4 << 10;
-/// The number of leading bytes needed to detect a file's type and encoding.
-const ENCODING_DETECTION_BYTES: u64 = 16;
+/// The length of the longest byte order mark.
+const MARK_BYTES_MAX: u64 = 3;
 
 /// The input for an application, with an optional note for the user.
 pub(crate) struct Contents {
     pub(crate) text: Vec<u8>,
-    /// Explains why the input is not entirely text, and how it is treated.
+    /// Describes something in the input that the application treats in a way that may surprise.
     pub(crate) note: Option<String>,
 }
 
@@ -41,42 +41,68 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
     let cannot = || format!("cannot read {name}");
     let mut file = File::open(path).with_context(cannot)?;
     let mut first = Vec::new();
-    file.by_ref().take(ENCODING_DETECTION_BYTES).read_to_end(&mut first).with_context(cannot)?;
-    let kind = plain_text::describe_binary_format(&first).map(|kind| format!("{name} is {kind}"));
-    if let Some(kind) = kind.as_ref().filter(|_| app.needs_text()) {
-        bail!("{kind}");
-    }
-    let (encoding, mark) = Encoding::of(&first);
+    file.by_ref().take(MARK_BYTES_MAX).read_to_end(&mut first).with_context(cannot)?;
+    let (encoding, mark) = Encoding::for_bom(&first).unwrap_or((UTF_8, 0));
     let text = Text { file, mark: mark as u64, encoding, border: app.border() };
-    let (text, error) = convert_to_utf8(encoding, text.read(split.range).with_context(cannot)?);
+    let bytes = text.read(split.range).with_context(cannot)?;
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
     let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
-    let invalid = error.map(|NotText { line, why }| {
-        format!("{}: {why}; until the file is converted, invalid bytes count as spaces", at(line))
-    });
-    let split_mark = || {
-        let (line, mark) =
-            app.splits_words().then(|| first_combining_mark_after_letter(&text))??;
-        Some(format!(
+    let not_text = |reason: &str| {
+        anyhow!(
+            "{name} is not text in UTF-8, or in UTF-16 with a byte order mark ({reason}); convert \
+             it with `iconv -f ENCODING -t UTF-8`, or unpack it if it is compressed"
+        )
+    };
+    let decoded = encoding.decode_without_bom_handling_and_without_replacement(&bytes);
+    // No application can get the original bytes of UTF-16, so such a file must be text for all.
+    let needs_valid = app.needs_valid_utf8() || encoding != UTF_8;
+    if decoded.is_none() && encoding != UTF_8 {
+        return Err(not_text("it has the mark of UTF-16, but an incomplete character"));
+    }
+    let content = decoded.as_deref().map_or(&*bytes, str::as_bytes);
+    if (needs_valid || app.needs_text()) && content.contains(&0) {
+        return Err(not_text("it contains a NUL character"));
+    }
+    let Some(decoded) = decoded else {
+        let offset = Encoding::utf8_valid_up_to(&bytes);
+        let place = at(line_number(&bytes, offset));
+        let invalid = format!("{place}: byte 0x{:02X} is not UTF-8", bytes[offset]);
+        if needs_valid {
+            return Err(not_text(&invalid));
+        }
+        let note = Some(format!("{invalid}; the application gets such bytes unchanged"));
+        return Ok(Contents { text: bytes, note });
+    };
+    let split_mark = app.splits_words().then(|| first_combining_mark_after_letter(&decoded));
+    let note = split_mark.flatten().map(|(line, mark)| {
+        format!(
             "{}: the combining mark U+{:04X} splits a word, because the course's words consist of letters \
              only; this affects decomposed accents and scripts such as Devanagari",
             at(line),
             u32::from(mark)
-        ))
+        )
+    });
+    let text = match decoded {
+        // This is the common case, and it needs no copy.
+        Cow::Borrowed(_) => bytes,
+        Cow::Owned(text) => text.into_bytes(),
     };
-    let note = kind.or(invalid).or_else(split_mark);
     Ok(Contents { text, note })
 }
 
+/// Returns the number of the line that contains the byte at `offset`, starting at 1.
+fn line_number(text: &[u8], offset: usize) -> usize {
+    text[..offset].iter().filter(|byte| **byte == b'\n').count() + 1
+}
+
 /// Returns the first combining mark that follows a letter, and its line.
-fn first_combining_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
+fn first_combining_mark_after_letter(text: &str) -> Option<(usize, char)> {
     /// ASCII is skipped in blocks of this size.
     const ASCII_BLOCK_BYTES: usize = 128;
     static MARKS: LazyLock<Category> = LazyLock::new(|| Category::new("M"));
     if text.is_ascii() {
         return None;
     }
-    let text = str::from_utf8(text).ok()?;
     let blocks = text
         .as_bytes()
         .chunks(ASCII_BLOCK_BYTES)
@@ -91,28 +117,7 @@ fn first_combining_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
         .find(|(offset, character)| {
             MARKS.contains(*character) && text[..*offset].ends_with(is_letter)
         })?;
-    Some((text[..offset].matches('\n').count() + 1, mark))
-}
-
-/// Converts `bytes` to UTF-8. Also returns a description of the first invalid bytes, if any.
-fn convert_to_utf8(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
-    let decoded = plain_text::decode_part(encoding, &bytes);
-    let unit = match encoding {
-        // This is the common case, and it needs no copy.
-        Encoding::Utf8 => {
-            let error = decoded.err();
-            return (bytes, error);
-        }
-        Encoding::Utf16Le => u16::from_le_bytes,
-        Encoding::Utf16Be => u16::from_be_bytes,
-    };
-    match decoded {
-        Ok(text) => (text.into_owned().into_bytes(), None),
-        Err(error) => {
-            let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
-            (String::from_utf16_lossy(&units).into_bytes(), Some(error))
-        }
-    }
+    Some((line_number(text.as_bytes(), offset), mark))
 }
 
 /// A file that is to be cut into pieces, at places that the application allows.
@@ -120,7 +125,7 @@ struct Text {
     file: File,
     /// The length of the byte order mark.
     mark: u64,
-    encoding: Encoding,
+    encoding: &'static Encoding,
     border: Border,
 }
 
@@ -147,7 +152,7 @@ impl Text {
     /// Returns the first position at or after `from` at which the file may be cut, that is,
     /// directly after a border character such as a space or a line break.
     fn next_border(&mut self, from: u64) -> Result<u64> {
-        let unit_bytes = if self.encoding == Encoding::Utf8 { 1 } else { 2 };
+        let unit_bytes = if self.encoding == UTF_8 { 1 } else { 2 };
         let from = from.next_multiple_of(unit_bytes);
         if from <= self.mark {
             return Ok(self.mark);
@@ -173,10 +178,10 @@ impl Text {
 
     /// Returns whether the application allows a cut after this code unit.
     fn allows_cut_after(&self, unit: &[u8]) -> bool {
-        let byte = match (self.encoding, unit) {
-            (Encoding::Utf8, [byte])
-            | (Encoding::Utf16Le, [byte, 0])
-            | (Encoding::Utf16Be, [0, byte]) => byte,
+        let byte = match unit {
+            [byte] if self.encoding == UTF_8 => byte,
+            [byte, 0] if self.encoding == UTF_16LE => byte,
+            [0, byte] if self.encoding == UTF_16BE => byte,
             _ => return false,
         };
         match self.border {
@@ -258,15 +263,11 @@ mod tests {
     #[test]
     fn only_a_mark_that_follows_a_letter_is_found() {
         for text in ["plain", "résumé 日本語 Ωmega", "\u{301}a 1\u{20E3} ❤\u{FE0F}"] {
-            assert_eq!(first_combining_mark_after_letter(text.as_bytes()), None, "{text}");
+            assert_eq!(first_combining_mark_after_letter(text), None, "{text}");
         }
         for length in 1..300 {
             let text = format!("é\n{}\u{300}", "a".repeat(length));
-            assert_eq!(
-                first_combining_mark_after_letter(text.as_bytes()),
-                Some((2, '\u{300}')),
-                "{length}"
-            );
+            assert_eq!(first_combining_mark_after_letter(&text), Some((2, '\u{300}')), "{length}");
         }
     }
 
@@ -279,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_text_is_reported_and_kept() {
+    fn an_application_that_needs_no_text_gets_the_bytes_and_a_note() {
         let read_one = |bytes: &[u8], step| {
             let all = read_all(bytes, step, Border::Space);
             let notes: Vec<String> =
@@ -291,26 +292,13 @@ mod tests {
         };
         let (text, note) = read_one(b"a\ncaf\xe9 au lait", None);
         assert_eq!(text, b"a\ncaf\xe9 au lait");
-        assert!(
-            note.contains("input, line 2: byte 0xE9 is not UTF-8")
-                && note.ends_with("count as spaces"),
-            "{note}"
-        );
+        assert!(note.contains("input, line 2: byte 0xE9 is not UTF-8"), "{note}");
         let (_, note) = read_one(b"a b c d e caf\xe9", Some(7));
         assert!(
             note.contains("input: byte 0xE9"),
             "only a note on a file's first piece may have a line number: {note}"
         );
         let packed = b"\x1f\x8b\x08\0\xff";
-        let (text, note) = read_one(packed, None);
-        assert!(
-            text == packed && note.ends_with("input is compressed; unpack it first, with gunzip"),
-            "{note}"
-        );
-        let [_, _, mut half, _] = in_all_encodings("ab");
-        half.extend([0x00, 0xD8, b'c', 0, b'd']);
-        let (text, note) = read_one(&half, None);
-        assert_eq!(str::from_utf8(&text), Ok("ab\u{FFFD}c"));
-        assert!(note.contains("half a character"), "{note}");
+        assert_eq!(read_one(packed, None).0, packed);
     }
 }

@@ -59,8 +59,8 @@ impl TaskChecks {
         }))
     }
 
-    /// Reads a split for the application. If the file is not entirely text, prints a note that
-    /// explains why, once per file.
+    /// Reads a split for the application. Fails if it is not the text that the application needs.
+    /// Any note about the contents is printed once per file.
     pub(crate) fn read_input(
         &self,
         place: &Workplace,

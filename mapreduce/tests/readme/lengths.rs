@@ -9,4 +9,7 @@ impl Application for Lengths {
     fn reduce(&self, _length: &str, ones: &Values) -> String {
         ones.len().to_string()
     }
+    fn splits_words(&self) -> bool {
+        true
+    }
 }

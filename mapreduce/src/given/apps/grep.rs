@@ -43,6 +43,11 @@ impl Application for Grep {
     fn needs_text(&self) -> bool {
         true
     }
+
+    /// In another encoding, only the expression's ASCII characters would be found.
+    fn needs_valid_utf8(&self) -> bool {
+        !self.expression.as_str().is_ascii()
+    }
 }
 
 #[cfg(test)]

@@ -135,6 +135,10 @@ impl Application for Observed {
         self.0.needs_text()
     }
 
+    fn needs_valid_utf8(&self) -> bool {
+        self.0.needs_valid_utf8()
+    }
+
     fn splits_words(&self) -> bool {
         self.0.splits_words()
     }

@@ -133,34 +133,23 @@ async fn all_encodings_give_the_same_results(sim: Sim) {
     rig.report_passed();
 }
 
-/// Goal: a file that is not valid text is reported with the position and the reason, and is always
-/// counted in the same way. Method: every program that reads files is given a file in Latin-1.
+/// Goal: `grep:` searches a file that is not valid text, and reports the position and the reason.
+/// Method: every program that reads files is given a file in Latin-1.
 async fn invalid_text_is_reported(sim: Sim) {
     let rig = JobHarness::new(&sim, "not text");
     let file = [rig.write_input("latin1", b"one\ncaf\xe9 noir\n")];
-    let note = "note: ../latin1, line 2: byte 0xE9 is not UTF-8";
-    check_sequential_and_distributed_output(
-        &rig,
-        "wc",
-        &file,
-        SPLIT_OPTIONS,
-        &["caf 1", "noir 1", "one 1"],
-    )
-    .await;
-    for app in ["wc", "indexer", "grep:noir"] {
-        let _step = rig.begin_round(app);
-        let mut sequential = rig.start("mrsequential", &[app, &file[0]]);
-        let status = sequential.wait_for_exit().await;
-        ExpectedExit::success(&[note]).check(&rig, &sequential, Some(status));
-        rig.remove_outputs();
-        let (coordinator, mut worker) = (
-            rig.start_coordinator_for_files(&file, &[]),
-            rig.start_worker_with_connect_retry(app, &[]),
-        );
-        let status = worker.wait_for_exit().await;
-        ExpectedExit::success(&[note]).check(&rig, &worker, Some(status));
-        rig.wait_and_check_exit_statuses([coordinator]).await;
-    }
+    let (app, note) = ("grep:noir", "note: ../latin1, line 2: byte 0xE9 is not UTF-8");
+    let expected = ["../latin1: caf\u{FFFD} noir (1x)"];
+    check_sequential_and_distributed_output(&rig, app, &file, SPLIT_OPTIONS, &expected).await;
+    let mut sequential = rig.start("mrsequential", &[app, &file[0]]);
+    let status = sequential.wait_for_exit().await;
+    ExpectedExit::success(&[note]).check(&rig, &sequential, Some(status));
+    rig.remove_outputs();
+    let coordinator = rig.start_coordinator_for_files(&file, &[]);
+    let mut worker = rig.start_worker_with_connect_retry(app, &[]);
+    let status = worker.wait_for_exit().await;
+    ExpectedExit::success(&[note]).check(&rig, &worker, Some(status));
+    rig.wait_and_check_exit_statuses([coordinator]).await;
     rig.report_passed();
 }
 
