@@ -110,8 +110,7 @@ impl Service {
             Ok(bytes) if state.scheduler.report(report.task, self.start.elapsed()) => {
                 state.statistics.count_task(&self.job, report.task, bytes);
                 let is_done = state.scheduler.is_done();
-                // Saving waits for the disk, and other workers must be served meanwhile. Without
-                // `--checkpoint`, there is nothing to save.
+                // Saving waits for the disk, and other workers must be served meanwhile.
                 drop(state);
                 match self.job.save(|| self.state().scheduler.done(), &self.place) {
                     Ok(()) => is_done.then_some(End::Done),

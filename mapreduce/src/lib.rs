@@ -30,7 +30,7 @@
 //! * **A straggler** delays the end of a phase (§3.6). An idle worker gets a backup copy of its
 //!   task. Because of the lab's ten-second rule, this only happens when `--timeout` is longer.
 //! * **The application panics, or the disk is full.** A retry would fail in the same way, so the
-//!   job fails with the reason and leaves no results.
+//!   job fails with the reason, and the results of an earlier job stay as they were.
 //! * **The coordinator exits or dies.** Workers exit when they find the connection closed, unless
 //!   they have `--retry`. An unfinished job must start over, unless it ran with `--checkpoint`.
 //!

@@ -4,9 +4,10 @@ use std::{
     env, fs,
     io::{BufRead, BufReader},
     num::{NonZeroU32, NonZeroU64, NonZeroUsize},
+    os::unix::net::UnixListener,
     path::Path,
     pin::pin,
-    process::{Command, Stdio},
+    process::{Child, Command, Stdio},
     sync::{
         Mutex, MutexGuard, PoisonError,
         atomic::{AtomicUsize, Ordering},
@@ -129,8 +130,8 @@ fn a_restarted_coordinator_keeps_finished_tasks() {
     assert_eq!(place.file_names_except_inputs(), ["mr-out-0"]);
 }
 
-/// An earlier job's results are removed even if the coordinator that should have removed them died
-/// first. The test restores such a result next to a checkpoint with no finished task.
+/// An earlier job's results are removed even if the job's first coordinator did not see them. The
+/// test restores such a result next to a checkpoint with no finished task.
 #[test]
 fn a_restarted_coordinator_removes_old_results() {
     let place = JobDirectory::new();
@@ -275,8 +276,7 @@ fn a_silent_worker_gets_the_configured_timeout() {
         let now = tarpc::context::current;
         std::io::Result::Ok([first.ask(now()).await, second.ask(now()).await])
     });
-    coordinator.kill().expect("the coordinator is a child of this test");
-    coordinator.wait().expect("the coordinator is a child of this test");
+    kill(coordinator);
     assert!(matches!(orders, Ok([Ok(Order::Run(_)), Ok(Order::Run(_))])), "{orders:?}");
 }
 
@@ -313,10 +313,10 @@ fn job_with_checkpoint() -> coordinator::Options {
     coordinator::Options { checkpoint: Some("save".into()), ..coordinator_options(10) }
 }
 
-/// Runs a word count that fails at its last word. Returns the name of a finished, nonempty result.
-fn interrupt_job_in_reduce_phase(place: &JobDirectory) -> String {
+/// Returns a word count that fails at its third word.
+fn app_that_fails_in_reduce_phase() -> Box<dyn Application> {
     let reduced = AtomicUsize::new(0);
-    let app = Functions {
+    Box::new(Functions {
         map: |_: &str, text: &[u8], emit: &mut Emit<'_>| {
             mapreduce::for_each_word(text, |word| emit(word, "1"));
         },
@@ -324,8 +324,13 @@ fn interrupt_job_in_reduce_phase(place: &JobDirectory) -> String {
             assert!(reduced.fetch_add(1, Ordering::Relaxed) < 2, "this task fails on purpose");
             ones.len().to_string()
         },
-    };
-    run_job_with_one_worker(job_with_checkpoint(), Box::new(app), 1).expect_err("a task fails");
+    })
+}
+
+/// Runs a word count that fails at its last word. Returns the name of a finished, nonempty result.
+fn interrupt_job_in_reduce_phase(place: &JobDirectory) -> String {
+    run_job_with_one_worker(job_with_checkpoint(), app_that_fails_in_reduce_phase(), 1)
+        .expect_err("a task fails");
     let has_lines = |name: &String| fs::metadata(name).is_ok_and(|file| file.len() > 0);
     let mut names = place.file_names_except_inputs().into_iter();
     names.find(|name| name.starts_with("mr-out-") && has_lines(name)).expect("a finished result")
@@ -395,13 +400,12 @@ fn a_sequential_job_is_refused_while_another_job_runs() {
 #[test]
 fn a_finished_job_does_not_resume_with_the_results_of_another_job() {
     let place = JobDirectory::new();
-    let mut coordinator = Command::new(env!("CARGO_BIN_EXE_mrcoordinator"))
+    let coordinator = Command::new(env!("CARGO_BIN_EXE_mrcoordinator"))
         .args(["--checkpoint=save", "--reducers=1", "--workers=2", "a", "b"])
         .spawn()
         .expect("a program");
     let worker = Command::new(env!("CARGO_BIN_EXE_mrworker")).args(["--retry=20", "wc"]).status();
-    coordinator.kill().expect("the coordinator is a child of this test");
-    coordinator.wait().expect("the coordinator is a child of this test");
+    kill(coordinator);
     assert!(worker.expect("a program").success());
     let other = Command::new(env!("CARGO_BIN_EXE_mrsequential")).args(["wc", "a"]).status();
     assert!(other.expect("a program").success());
@@ -428,4 +432,141 @@ fn a_finished_job_unlocks_its_directory_while_processes_are_being_started() {
     }
     starter.join().expect("no panic").expect("`true` can be started");
     assert_eq!(refused, 0);
+}
+
+/// Runs a job whose results differ from [`WORD_COUNTS`], in more files than a later job has.
+fn run_earlier_job() {
+    let options = coordinator::Options { files: vec!["a".into()], ..coordinator_options(12) };
+    run_word_count_job(options).expect("the job succeeds");
+}
+
+const EARLIER_COUNTS: [&str; 2] = ["one 1", "two 2"];
+
+/// Starts a coordinator for both inputs in its own process, and returns it once it is listening.
+fn start_coordinator(options: &[&str]) -> Child {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mrcoordinator"));
+    let coordinator = command.args(options).args(["a", "b"]).spawn().expect("a program");
+    let address = Address::Unix(SOCKET_DEFAULT.into());
+    command::runtime().expect("a runtime").block_on(async {
+        while worker::client(&address).await.is_err() {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+    });
+    coordinator
+}
+
+fn kill(mut process: Child) {
+    process.kill().expect("the process is a child of this test");
+    process.wait().expect("the process is a child of this test");
+}
+
+/// One job fails in its map phase, one fails after some of its results are finished, and one is
+/// killed. A user's file with the name of a result stays too.
+#[test]
+fn earlier_results_survive_jobs_that_do_not_finish() {
+    let place = JobDirectory::new();
+    run_earlier_job();
+    fs::write("mr-out-20", "").expect("the write succeeds");
+    let names = place.file_names_except_inputs();
+    run_job_with_one_worker(coordinator_options(10), app_that_deletes_second_input(), 1)
+        .expect_err("an input has gone");
+    fs::rename("lost", "b").expect("the path exists");
+    assert_eq!(result_lines(&place), EARLIER_COUNTS);
+    run_job_with_one_worker(coordinator_options(10), app_that_fails_in_reduce_phase(), 1)
+        .expect_err("a task fails");
+    assert_eq!(result_lines(&place), EARLIER_COUNTS);
+    assert_eq!(place.file_names_except_inputs(), names);
+    kill(start_coordinator(&[]));
+    assert_eq!(result_lines(&place), EARLIER_COUNTS);
+}
+
+#[test]
+fn a_resumed_job_replaces_earlier_results_only_when_it_is_done() {
+    let place = JobDirectory::new();
+    run_earlier_job();
+    run_job_with_one_worker(job_with_checkpoint(), app_that_fails_in_reduce_phase(), 1)
+        .expect_err("a task fails");
+    assert_eq!(result_lines(&place), EARLIER_COUNTS);
+    let summary = run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
+    assert!(summary.counts.attempts < 10, "finished tasks ran again: {:?}", summary.counts);
+    assert_eq!(result_lines(&place), WORD_COUNTS);
+    assert_eq!(place.file_names_except_inputs().len(), 10);
+}
+
+/// The coordinator is killed as soon as the worker has exited, while it waits for another worker.
+/// If it has left its checkpoint, the next coordinator must finish without any worker.
+#[test]
+fn earlier_results_are_replaced_before_a_worker_exits() {
+    for options in [&["--workers=9"][..], &["--workers=9", "--checkpoint=save"]] {
+        let place = JobDirectory::new();
+        run_earlier_job();
+        let coordinator = start_coordinator(options);
+        let worker = Command::new(env!("CARGO_BIN_EXE_mrworker")).arg("wc").status();
+        kill(coordinator);
+        assert!(worker.expect("a program").success());
+        assert_eq!(result_lines(&place), WORD_COUNTS, "{options:?}");
+        if Path::new("save").exists() {
+            let summary = run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
+            assert_eq!(summary.counts.attempts, 0);
+            assert_eq!(result_lines(&place), WORD_COUNTS);
+        }
+    }
+}
+
+/// The test recreates the moment at which a coordinator has removed the earlier results, but has
+/// not moved the new ones out of the job's directory yet.
+#[test]
+fn a_resumed_job_finishes_replacing_earlier_results() {
+    let place = JobDirectory::new();
+    run_earlier_job();
+    run_job_with_one_worker(job_with_checkpoint(), app_that_fails_in_reduce_phase(), 1)
+        .expect_err("a task fails");
+    let names = place.file_names_except_inputs();
+    for name in names.iter().filter(|name| name.starts_with("mr-out-")) {
+        fs::remove_file(name).expect("the path exists");
+    }
+    let own = Path::new(names.iter().find(|name| name.starts_with("mr-job-")).expect("it stays"));
+    fs::write(own.join("publishing"), "").expect("the write succeeds");
+    let summary = run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
+    assert!(summary.counts.attempts < 10, "finished tasks ran again: {:?}", summary.counts);
+    assert_eq!(result_lines(&place), WORD_COUNTS);
+}
+
+/// The worker's first attempt to connect fails, because the test accepts it and hangs up. The
+/// coordinator starts only after that.
+#[test]
+fn a_worker_waits_for_a_coordinator_that_is_starting() {
+    let place = JobDirectory::new();
+    let socket = UnixListener::bind(SOCKET_DEFAULT).expect("a socket");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mrworker"));
+    let mut worker = command.args(["--threads=1", "wc"]).spawn().expect("a program");
+    drop(socket.accept().expect("the worker connects"));
+    drop(socket);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mrcoordinator"));
+    let coordinator = command.args(["a", "b"]).spawn().expect("a program");
+    let status = worker.wait().expect("the worker is a child of this test");
+    kill(coordinator);
+    assert!(status.success(), "{status}");
+    assert_eq!(result_lines(&place), WORD_COUNTS);
+}
+
+#[test]
+fn a_job_fails_on_input_that_is_not_the_text_that_its_application_needs() {
+    let place = JobDirectory::new();
+    let latin_1: &[u8] = b"one\ncaf\xe9 noir\n";
+    let mut cases = vec![("wc", latin_1), ("indexer", latin_1), ("grep:café", latin_1)];
+    // These are UTF-16 without a byte order mark, UTF-32, truncated UTF-16, and the start of gzip.
+    for bytes in [&b"h\0i\0"[..], b"\xff\xfe\0\0h\0\0\0", b"\xff\xfeh\0i", b"\x1f\x8b\x08\0"] {
+        cases.extend(["wc", "indexer", "grep:h"].map(|app| (app, bytes)));
+    }
+    for (name, bytes) in cases {
+        fs::write("b", bytes).expect("the write succeeds");
+        let app = || apps::application(name).expect("the application exists");
+        let distributed = run_job_with_one_worker(coordinator_options(1), app(), 1).map(drop);
+        for ended in [distributed, sequential::run(&*app(), &["b".into()])] {
+            let error = ended.expect_err(&format!("{name} on {bytes:?}")).to_string();
+            assert!(error.contains("b is not text") && error.contains("iconv"), "{error}");
+        }
+        assert_eq!(place.file_names_except_inputs(), [""; 0]);
+    }
 }

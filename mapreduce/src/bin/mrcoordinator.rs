@@ -14,8 +14,8 @@ use mapreduce::{Address, SOCKET_DEFAULT, Settings, command, coordinator};
 ///
 /// It assigns tasks to workers (`mrworker APP`, started in the same directory) and exits when all
 /// tasks are done. The results are then in mr-out-0, mr-out-1, … in the working directory, and
-/// `sort mr-out-*` shows them all. They replace the results of an earlier job. No other file is
-/// removed or overwritten.
+/// `sort mr-out-*` shows them all. They replace the results of an earlier job only if this job
+/// succeeds. No other file is removed or overwritten.
 #[derive(Parser)]
 #[command(version, after_help = LIMITS_HELP)]
 struct Arguments {

@@ -66,8 +66,8 @@ pub struct Options {
 /// second to learn it.
 ///
 /// # Errors
-/// Fails if the job cannot start, or if a worker reports that a task cannot be done. No results are
-/// left in that case.
+/// Fails if the job cannot start, or if a worker reports that a task cannot be done. The results of
+/// an earlier job then stay as they were.
 ///
 /// # Cancel safety
 /// Dropping the future abandons the job, and may leave its files behind. Connected workers are served

@@ -1,4 +1,9 @@
 //! A job's plan, the map tasks that follow from it, and the tasks that are already done.
+//!
+//! In a directory without results, each result appears as soon as its task is done. Otherwise the
+//! new results are *staged*: they wait in the job's private directory, and replace the earlier ones
+//! only when all are there. That happens before the last task is saved, so a checkpoint with all
+//! tasks done proves that the results in the working directory are this job's.
 
 use std::{
     collections::BTreeSet,
@@ -66,13 +71,19 @@ impl Job {
         Ok(Self { number, plan, splits, checkpoint, saved, durable: Mutex::default() })
     }
 
-    /// Removes the files of earlier jobs, except those from which this job resumes. Returns the
-    /// tasks that do not have to run again.
+    /// Removes the files of earlier jobs, except their results and the files from which this job
+    /// resumes. Returns the tasks that do not have to run again.
     ///
     /// # Errors
     /// Fails without removing anything if the checkpoint cannot be written.
     pub(crate) fn begin(&self, place: &Workplace) -> Result<Vec<Task>> {
         if self.saved.is_none() {
+            // A resumed job keeps this choice, because its workers may still be writing results.
+            if ownership::has_results()? {
+                fs::create_dir(place.staging_folder())
+                    .context("cannot write files in this directory")?;
+                self.flush_if_checkpointed(place.own())?;
+            }
             // Save the job's ID before any file uses it, so that a restarted coordinator knows it.
             self.save(Vec::new, place)?;
         }
@@ -82,18 +93,62 @@ impl Job {
         // killed.
         workplace::remove_dead(place)?;
         self.adopt_files_of_earlier_release(done, place)?;
-        // Release d9b76f1 did not mark its results, so they cannot be verified.
-        let has_unmarked_results = self.saved.as_ref().is_some_and(|saved| !saved.has_folder);
-        if done.is_empty() || has_unmarked_results {
-            ownership::make_room()?;
-        } else {
-            ownership::rename_surplus_results(self.plan.reduces)?;
-        }
+        self.prepare_working_directory(done, place)?;
         // Users may have changed a result, but the job's own directory is private.
         let is_intact = |file: &Path| {
             if file.starts_with(place.own()) { file.exists() } else { ownership::is_of_a_job(file) }
         };
         Ok(tasks_with_intact_files(done, self.plan.reduces, place, is_intact))
+    }
+
+    /// Makes room for the results, unless they are staged.
+    fn prepare_working_directory(&self, done: &[Task], place: &Workplace) -> Result<()> {
+        if place.stages_results() {
+            if !place.publishing_marker().exists() {
+                return Ok(());
+            }
+            // The previous coordinator was killed after it had removed the earlier results.
+            self.publish_staged_results(place)?;
+            fs::remove_dir_all(place.staging_folder())
+                .context("cannot remove the staging folder")?;
+        }
+        // Release d9b76f1 did not mark its results, so they cannot be verified.
+        let has_unmarked_results = self.saved.as_ref().is_some_and(|saved| !saved.has_folder);
+        if done.is_empty() || has_unmarked_results {
+            ownership::make_room()
+        } else {
+            ownership::rename_surplus_results(self.plan.reduces)
+        }
+    }
+
+    /// Replaces the earlier results with the staged ones. A second call finishes what an
+    /// interrupted call has begun.
+    ///
+    /// # Errors
+    /// Fails without removing anything if a staged result is missing.
+    fn publish_staged_results(&self, place: &Workplace) -> Result<()> {
+        if !place.stages_results() {
+            return Ok(());
+        }
+        let results = || (0..self.plan.reduces).map(|it| (place.result(it), output_name(it)));
+        if !place.publishing_marker().exists() {
+            for (file, _) in results() {
+                ensure!(file.exists(), "the result {} is missing", file.display());
+            }
+            // Remove all earlier results first, so that `mr-out-*` never mixes two jobs.
+            ownership::make_room()?;
+            File::create(place.publishing_marker())
+                .context("cannot write files in this directory")?;
+        }
+        for (file, name) in results().filter(|(file, _)| file.exists()) {
+            move_to_working_directory(&file, &name)?;
+        }
+        self.flush_if_checkpointed(Path::new("."))
+    }
+
+    /// Flushes a directory to disk if a checkpoint is going to rely on its entries.
+    fn flush_if_checkpointed(&self, directory: &Path) -> Result<()> {
+        if self.has_checkpoint() { flush(directory) } else { Ok(()) }
     }
 
     /// Takes over the files of a job that release d9b76f1 started. That release kept
@@ -118,6 +173,11 @@ impl Job {
     pub(crate) fn clean_up(&self, mut held: Held, is_done: bool, keep: bool) -> Result<()> {
         let stays = !is_done && self.checkpoint.is_some();
         held.stays = stays;
+        let has_earlier_results = held.place.stages_results();
+        if is_done {
+            // This matters only for a coordinator that ends the job without calling `Job::save`.
+            self.publish_staged_results(&held.place)?;
+        }
         if is_done && keep {
             self.keep_intermediate(&held.place)?;
         }
@@ -131,7 +191,7 @@ impl Job {
         if stays {
             return Ok(());
         }
-        if !is_done {
+        if !is_done && !has_earlier_results {
             // The finished output files of an unfinished job would look like its result.
             ownership::make_room()?;
         }
@@ -147,8 +207,7 @@ impl Job {
                 let (file, kept) =
                     (place.intermediate(map, reduce), intermediate_name(map, reduce));
                 if file.exists() {
-                    ownership::claim(&file, kept.as_ref())?;
-                    fs::rename(file, kept)?;
+                    move_to_working_directory(&file, &kept)?;
                 }
             }
         }
@@ -190,9 +249,17 @@ impl Job {
     /// Saves the finished tasks to the checkpoint, if there is one. Their files reach the disk
     /// first, so that the checkpoint is still true after a power failure. Concurrent calls take
     /// turns and call `done` in their turn, so an older list never replaces a newer one.
+    ///
+    /// Once all tasks are done, this also replaces the results of an earlier job.
     pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &Workplace) -> Result<()> {
-        let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
         let mut durable = self.durable.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_complete = |done: &[Task]| count_reduce_tasks(done) == self.plan.reduces;
+        let Some(checkpoint) = &self.checkpoint else {
+            // Listing the tasks of a large job after every report would be slow.
+            let may_be_complete = place.stages_results() && place.result(0).exists();
+            let must_publish = may_be_complete && is_complete(&done());
+            return if must_publish { self.publish_staged_results(place) } else { Ok(()) };
+        };
         let done = done();
         let new: Vec<Task> = done.iter().copied().filter(|task| !durable.contains(task)).collect();
         // An earlier turn has saved these tasks. The job may have ended since and removed its
@@ -201,6 +268,9 @@ impl Job {
             return Ok(());
         }
         new.iter().try_for_each(|&task| self.flush_files(task, place))?;
+        if is_complete(&done) {
+            self.publish_staged_results(place)?;
+        }
         let saved = Saved { job: self.number, plan: self.plan.clone(), done, has_folder: true };
         checkpoint.save(&saved, place)?;
         durable.extend(new);
@@ -218,6 +288,16 @@ impl Job {
         files.iter().try_for_each(|file| flush(file))?;
         flush(parent_of(&files[0]))
     }
+}
+
+/// Moves a file out of the job's private directory, without replacing a user's file.
+fn move_to_working_directory(file: &Path, name: &str) -> Result<()> {
+    ownership::claim(file, name.as_ref())?;
+    fs::rename(file, name).with_context(|| format!("cannot rename to {name}"))
+}
+
+fn count_reduce_tasks(tasks: &[Task]) -> u32 {
+    tasks.iter().map(|task| u32::from(matches!(task, Task::Reduce(_)))).sum()
 }
 
 /// Flushes a file or directory to disk. A missing file is not an error, because a resumed job
@@ -249,12 +329,12 @@ fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
 /// Returns whether a saved job can be resumed because its files still exist. If another job has run
 /// here in the meantime, files with the expected names belong to that job.
 fn can_resume(saved: &Saved, saved_at: SystemTime) -> bool {
-    let reduced = saved.done.iter().filter(|task| matches!(task, Task::Reduce(_))).count();
+    let reduced = count_reduce_tasks(&saved.done);
     let is_replaced = |reduce| ownership::was_written_after(output_name(reduce).as_ref(), saved_at);
     // A finished job can be resumed without its directory, because only the removal of its
     // checkpoint may remain to be done.
     !saved.has_folder
-        || (reduced == saved.plan.reduces as usize && !(0..saved.plan.reduces).any(is_replaced))
+        || (reduced == saved.plan.reduces && !(0..saved.plan.reduces).any(is_replaced))
         || Workplace::of(Path::new(""), saved.job).exists()
 }
 
@@ -267,7 +347,8 @@ fn tasks_with_intact_files(
     place: &Workplace,
     is_intact: impl Fn(&Path) -> bool,
 ) -> Vec<Task> {
-    let is_reduced = |task: &&Task| matches!(task, Task::Reduce(reduce) if is_intact(output_name(*reduce).as_ref()));
+    let is_reduced =
+        |task: &&Task| matches!(task, Task::Reduce(reduce) if is_intact(&place.result(*reduce)));
     let all_reduced = done.iter().filter(is_reduced).count() == reduces as usize;
     let has_files = |map| (0..reduces).all(|reduce| is_intact(&place.intermediate(map, reduce)));
     let is_mapped = |task: &&Task| matches!(task, Task::Map(map) if all_reduced || has_files(*map));

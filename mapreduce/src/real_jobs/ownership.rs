@@ -159,6 +159,11 @@ fn find_files_with_job_names() -> Result<Vec<(PathBuf, FileNameKind)>> {
     Ok(found)
 }
 
+/// Returns whether the working directory contains a file that is named like a result.
+pub(crate) fn has_results() -> Result<bool> {
+    Ok(find_files_with_job_names()?.iter().any(|(_, name)| *name == FileNameKind::Result))
+}
+
 /// Rejects inputs that this job would remove or overwrite, such as the results of an earlier job
 /// (§3.1) in the same directory.
 pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {

@@ -32,6 +32,11 @@ const LOCK_FILE: &str = "lock";
 const LOCK_FILE_CONTENTS: &str = "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
 /// The subdirectory for intermediate files.
 const INTERMEDIATE_FOLDER: &str = "intermediate";
+/// The subdirectory in which results wait until the job is done. It exists only if they would
+/// otherwise replace earlier results.
+const STAGING_FOLDER: &str = "results";
+/// An empty file that shows that the earlier results have been removed in favour of the new ones.
+const PUBLISHING_FILE: &str = "publishing";
 /// The file that records the size and modification time of each input, as the coordinator saw them.
 const INPUTS_FILE: &str = "inputs";
 const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
@@ -88,9 +93,25 @@ impl Workplace {
         Pending::create(&self.own, target)
     }
 
-    /// Returns the path of the output file of reduce task `reduce`.
+    /// Returns the path at which reduce task `reduce` writes its output file.
     pub(crate) fn result(&self, reduce: u32) -> PathBuf {
-        self.folder.join(output_name(reduce))
+        let folder = if self.stages_results() { &self.staging_folder() } else { &self.folder };
+        folder.join(output_name(reduce))
+    }
+
+    /// Returns whether results are written to the [staging folder](Self::staging_folder).
+    pub(crate) fn stages_results(&self) -> bool {
+        self.staging_folder().is_dir()
+    }
+
+    /// Returns the folder in which results wait until the job is done, if that folder exists.
+    pub(crate) fn staging_folder(&self) -> PathBuf {
+        self.own.join(STAGING_FOLDER)
+    }
+
+    /// Returns the file that exists once results have begun to leave the staging folder.
+    pub(crate) fn publishing_marker(&self) -> PathBuf {
+        self.own.join(PUBLISHING_FILE)
     }
 
     /// Returns the job's private directory.

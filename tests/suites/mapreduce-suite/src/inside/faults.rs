@@ -256,6 +256,7 @@ async fn crash_before_rename(sim: Sim) {
     let correct = rig.run_sequential_on_files("wc", files).await;
     for renames in [1, 2, 10, 11, 20, 21, 25, 30] {
         let _step = rig.begin_round(format!("a worker dies before renaming file number {renames}"));
+        rig.remove_outputs();
         let coordinator = rig.start_coordinator_for_files(files, &[]);
         let mut victim = rig.start_worker_with_connect_retry(
             "wc",
