@@ -565,7 +565,8 @@ fn a_job_fails_on_input_that_is_not_the_text_that_its_application_needs() {
         let distributed = run_job_with_one_worker(coordinator_options(1), app(), 1).map(drop);
         for ended in [distributed, sequential::run(&*app(), &["b".into()])] {
             let error = ended.expect_err(&format!("{name} on {bytes:?}")).to_string();
-            assert!(error.contains("b is not text") && error.contains("iconv"), "{error}");
+            let names_file = error.contains("b: ") || error.contains("b, line 2: ");
+            assert!(names_file && error.contains("iconv"), "{error}");
         }
         assert_eq!(place.file_names_except_inputs(), [""; 0]);
     }

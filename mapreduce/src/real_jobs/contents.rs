@@ -47,28 +47,28 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
     let bytes = text.read(split.range).with_context(cannot)?;
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
     let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
-    let not_text = |reason: &str| {
+    let not_text = |fault: String| {
         anyhow!(
-            "{name} is not text in UTF-8, or in UTF-16 with a byte order mark ({reason}); convert \
-             it with `iconv -f ENCODING -t UTF-8`, or unpack it if it is compressed"
+            "{fault}. Input must be UTF-8, or UTF-16 with a byte order mark; convert the file with \
+             `iconv -f ENCODING -t UTF-8`, or unpack it if it is compressed"
         )
     };
     let decoded = encoding.decode_without_bom_handling_and_without_replacement(&bytes);
     // No application can get the original bytes of UTF-16, so such a file must be text for all.
     let needs_valid = app.needs_valid_utf8() || encoding != UTF_8;
     if decoded.is_none() && encoding != UTF_8 {
-        return Err(not_text("it has the mark of UTF-16, but an incomplete character"));
+        return Err(not_text(format!("{name}: a UTF-16 character is incomplete")));
     }
     let content = decoded.as_deref().map_or(&*bytes, str::as_bytes);
     if (needs_valid || app.needs_text()) && content.contains(&0) {
-        return Err(not_text("it contains a NUL character"));
+        return Err(not_text(format!("{name}: the file contains a NUL character")));
     }
     let Some(decoded) = decoded else {
         let offset = Encoding::utf8_valid_up_to(&bytes);
         let place = at(line_number(&bytes, offset));
         let invalid = format!("{place}: byte 0x{:02X} is not UTF-8", bytes[offset]);
         if needs_valid {
-            return Err(not_text(&invalid));
+            return Err(not_text(invalid));
         }
         let note = Some(format!("{invalid}; the application gets such bytes unchanged"));
         return Ok(Contents { text: bytes, note });
