@@ -28,6 +28,8 @@ const WRITES_WITH_VALUES_MAX: usize = 16;
 /// How long to keep reading after a protocol error, so that the client can finish sending and then
 /// read the error.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// Why the connection of an HTTP client is closed.
+const HTTP_ERROR: &str = "it sent an HTTP request, which may have come from a web page";
 
 /// A reply that may not be ready yet.
 type ReplyInProgress<'a> = MaybeDone<CommandFuture<'a>>;
@@ -52,7 +54,7 @@ impl<S: Store> Dispatcher<S> {
     /// keep their order.
     ///
     /// # Errors
-    /// Returns an error if the connection fails or the client violates the protocol.
+    /// Returns an error if the connection fails, or the client violates the protocol or speaks HTTP.
     ///
     /// # Cancel safety
     /// Dropping the future closes the connection. Commands that have been read may still be
@@ -75,6 +77,10 @@ impl<S: Store> Dispatcher<S> {
             let next = reader.next();
             match next {
                 Ok(Some((args, _))) if args.is_empty() => {}
+                Ok(Some((args, _))) if is_http(&args[0]) => {
+                    pipeline.send_all_replies(&mut reader).await?;
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, HTTP_ERROR));
+                }
                 Ok(Some((args, since))) if !client.has_quit => {
                     let bytes = args.iter().map(|arg| arg.len() + size_of::<Bytes>()).sum();
                     let is_pipelined = !pipeline.slots.is_empty();
@@ -102,6 +108,13 @@ impl<S: Store> Dispatcher<S> {
             }
         }
     }
+}
+
+/// Returns whether a line that begins with this word belongs to an HTTP request. Any web page can
+/// make a browser send one, and the lines of its body would be valid inline commands. Every such
+/// request has a `Host:` header before its body.
+fn is_http(first_word: &[u8]) -> bool {
+    first_word.eq_ignore_ascii_case(b"POST") || first_word.eq_ignore_ascii_case(b"Host:")
 }
 
 impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {

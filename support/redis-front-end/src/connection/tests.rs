@@ -430,3 +430,22 @@ async fn a_client_is_redirected_to_the_leader_for_its_key() {
     assert!(store.done.lock().expect("not poisoned").is_empty());
     assert_eq!(ask(Some(1)).await, "+OK");
 }
+
+/// The commands before the request are answered, and nothing in its body is executed.
+#[tokio::test(start_paused = true)]
+async fn an_http_request_ends_the_connection() {
+    for (head, errors) in
+        [(["POST / HTTP/1.1", "Accept: */*"], 0), (["PUT / HTTP/1.1", "host: a"], 1)]
+    {
+        let times = Arc::new(Mutex::new([SECOND; 4].into()));
+        let lab_3 = SlowStore::<false> { times: times.clone(), ..SlowStore::default() };
+        let lab_4 = SlowStore::<true> { times: times.clone(), ..SlowStore::default() };
+        let lines = [&["SET k v"][..], &head, &["", "DEL k"]].concat();
+        for answers in
+            [pipeline_replies(lab_3, &lines).await, pipeline_replies(lab_4, &lines).await]
+        {
+            assert!(answers[0] == "+OK" && answers.len() == 1 + errors, "{answers:?}");
+        }
+        assert_eq!(times.lock().expect("not poisoned").len(), 2, "a body was executed");
+    }
+}
