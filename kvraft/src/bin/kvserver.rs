@@ -29,6 +29,7 @@ async fn run(Arguments { settings, log_bytes_max }: Arguments) -> anyhow::Result
     let mut process = ServerProcess::take(settings, "kv").await?;
     let peers = process.peers.iter().map(End::client).collect();
     let server = KvServer::start(peers, process.me, process.persister.clone(), Some(log_bytes_max));
+    server.rsm().enforce_store_limit();
     let services = process.with_status(server.services(), server.raft())?;
     let store = KvStore::new(server.raft().clone(), &services, process.peers.clone());
     process.open_redis(server.raft(), store)?;

@@ -5,7 +5,7 @@
 //! | --- | --- |
 //! | `settings`, `config_file` | parse the command line and the configuration file |
 //! | `process`, `port` | set up a server's ports, peers and storage, and shut it down |
-//! | `durable` | the backend of [`Rsm`](crate::Rsm) for storage on disk |
+//! | `durable` | the backend of [`Rsm`](crate::Rsm) for storage on disk, and the limit of a store |
 //! | `values`, `chunks` | a map that is cheap to clone, and can be split into chunks |
 //! | `large_commands` | the clerk's handling of commands of many megabytes |
 //! | `redis`, `kv_store`, `text` | connect a service to the crate `redis-front-end` |
@@ -37,7 +37,10 @@ use clap::Parser;
 use labrpc::tcp::PROTOCOL;
 use raft::persister::FORMAT;
 
-pub use self::process::ServerProcess;
+pub use self::{
+    durable::limit::{Growth, LimitedStore},
+    process::ServerProcess,
+};
 #[doc(hidden)]
 pub use compat::*;
 pub use kv_store::{KvFrontEnd, KvStore};

@@ -6,14 +6,14 @@ use std::{iter, ops::Range};
 use redis_front_end::{
     Batch, Condition, Frame, Step,
     limits::{
-        PIPELINED_REPLY_BYTES_MAX, REPLY_BYTES_MAX, REPLY_TOO_LARGE, VALUE_BYTES_MAX,
+        PIPELINED_REPLY_BYTES_MAX, REPLY_BYTES_MAX, REPLY_TOO_LARGE, STORE_FULL, VALUE_BYTES_MAX,
         VALUE_TOO_LARGE,
     },
     text,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::values::{BUCKETS, Values};
+use crate::values::{BUCKETS, PAIR_OVERHEAD_BYTES, Values};
 
 /// The approximate number of keys in one page of a scan.
 const KEYS_PER_SCAN_PAGE: usize = 10_000;
@@ -41,8 +41,16 @@ impl From<Batch> for Steps {
 }
 
 impl Steps {
-    /// Returns the steps that append to a value, unless the value would grow too large.
-    /// [`Steps::refusal`] tells whether the append was refused.
+    /// Returns the steps that set a value, unless the store is full. [`Steps::refusal`] tells
+    /// whether the write was refused.
+    pub fn put(key: String, value: String) -> Steps {
+        let (place, pairs) = (key.clone(), vec![(key, value)]);
+        let set = Step::Set { pairs, only: Condition::Always, give_old: false };
+        Steps { place, steps: vec![Step::Limits { is_pipelined: false }, set] }
+    }
+
+    /// Returns the steps that append to a value, unless the value would grow too large or the store
+    /// is full. [`Steps::refusal`] tells whether the append was refused.
     pub fn append(key: String, value: String) -> Steps {
         Steps {
             place: key.clone(),
@@ -50,11 +58,27 @@ impl Steps {
         }
     }
 
-    /// Returns the error message if a single step was refused, and `None` otherwise. `output` is
-    /// the service's output for that step.
+    /// Returns the steps that a leader logs in place of a write to `place` that does not fit.
+    ///
+    /// They ask for so many values that they are always [postponed](Frame::postponed), which tells
+    /// the client that nothing was executed. They count as a write, so that the session keeps this
+    /// result. A new kind of step would be simpler, but servers of protocol 4 could not read it.
+    pub(crate) fn refused(place: &str) -> Steps {
+        let keys = vec![String::new(); PIPELINED_REPLY_BYTES_MAX / INTEGER_TEXT_BYTES_MAX + 1];
+        let limits = Step::Limits { is_pipelined: true };
+        // Lab 4 assigns keys to shards by their first byte.
+        let place = place.chars().take(1).collect();
+        Steps { place, steps: vec![limits, Step::GetAll(keys), Step::Delete(Vec::new())] }
+    }
+
+    /// Returns the error message if a single write was refused, and `None` otherwise. `output` is
+    /// the service's output for that write.
     pub fn refusal(mut output: &str) -> Option<String> {
-        let Frame::Error(message) = Frame::read(&mut output)? else { return None };
-        Some(message)
+        match Frame::read(&mut output)? {
+            answer if answer == Frame::postponed() => Some(STORE_FULL.into()),
+            Frame::Error(message) => Some(message),
+            _ => None,
+        }
     }
 
     /// Returns whether the steps leave the map unchanged.
@@ -65,6 +89,17 @@ impl Steps {
     /// Returns how many bytes of keys and values the steps can add to the store.
     pub(crate) fn added_bytes_max(&self) -> usize {
         self.steps.iter().map(Step::added_bytes_max).sum()
+    }
+
+    /// Like [`Steps::added_bytes_max`], but includes all that [`Values::bytes`] counts.
+    pub(crate) fn stored_bytes_max(&self) -> usize {
+        let overhead = |step: &Step| match step {
+            Step::Set { pairs, .. } => pairs.len() * PAIR_OVERHEAD_BYTES,
+            Step::Append(..) => PAIR_OVERHEAD_BYTES,
+            Step::Add(..) => PAIR_OVERHEAD_BYTES + INTEGER_TEXT_BYTES_MAX,
+            _ => 0,
+        };
+        self.added_bytes_max() + self.steps.iter().map(overhead).sum::<usize>()
     }
 
     /// Executes the steps, and returns their results in the compact encoding of [`Frame`].

@@ -1,6 +1,7 @@
 //! The backend of a real server, on which saves and large requests take time.
 
 use std::{
+    ops::RangeInclusive,
     panic::resume_unwind,
     sync::{Arc, atomic::Ordering},
 };
@@ -14,7 +15,7 @@ use super::{
     pieces::{LargeReply, LargeRequest},
 };
 use crate::{
-    Index, Raft, ServerId, Status,
+    Index, Raft, ServerId, Status, Term,
     append_entries::{AppendEntriesArgs, AppendEntriesReply},
     backend::Backend,
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
@@ -84,6 +85,12 @@ impl Backend for DurableBackend {
 }
 
 impl Raft {
+    /// Returns the current term, and the indices of the entries that follow the snapshot.
+    pub fn term_and_log_indices(&self) -> (Term, RangeInclusive<Index>) {
+        let Status { term, first_index, last_index, .. } = self.shared.lock().core.status();
+        (term, first_index..=last_index)
+    }
+
     /// Like [`Raft::snapshot`], but waits until the snapshot is on disk and the log is compacted.
     ///
     /// # Cancel safety

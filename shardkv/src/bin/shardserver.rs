@@ -51,6 +51,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         controller: registration.guarded_controller(),
         make_end: directory.make_end(),
     });
+    server.rsm().enforce_store_limit();
     let services =
         server.services().with(Transfers::of(server.clone()).service()).with(router.service());
     let services = process.with_status(services, server.raft())?;

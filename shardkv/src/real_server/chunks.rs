@@ -81,6 +81,11 @@ struct IncompleteShard {
 pub struct ChunkedTransport(BTreeMap<HandOver, IncompleteShard>);
 
 impl ChunkedTransport {
+    /// Returns the parts of the incomplete shards that have arrived.
+    pub(super) fn shards(&self) -> impl Iterator<Item = &Shard> {
+        self.0.values().map(|shard| &shard.contents)
+    }
+
     /// Returns the number of the next chunk to request, or `None` if no chunk has arrived yet.
     fn next_chunk(&self, id: HandOver) -> Option<u64> {
         self.0.get(&id).filter(|shard| shard.of == id).map(|shard| shard.next)
@@ -170,7 +175,7 @@ impl Transport for ChunkedTransport {
     }
 
     fn bytes(&self) -> usize {
-        self.0.values().filter_map(|shard| shard.contents.bytes()).sum()
+        self.shards().filter_map(Shard::bytes).sum()
     }
 }
 

@@ -4,11 +4,13 @@
 //! This file maps Redis slots to shards, and addresses to endpoints. `chunks` moves large shards,
 //! `controller` checks the controller's replies, `registration` registers a group with the
 //! controller, `routing` keeps calls inside this cluster, `transfers` lets an operator inspect and
-//! complete shard transfers, and `leftovers` deletes the copies of shards that no group will fetch.
+//! complete shard transfers, `limit` keeps a group within its size limit, and `leftovers` deletes
+//! the copies of shards that no group will fetch.
 
 mod chunks;
 mod controller;
 mod leftovers;
+mod limit;
 mod registration;
 mod routing;
 mod transfers;
@@ -103,20 +105,39 @@ impl AnyClerk {
         }
     }
 
-    /// Appends to a value exactly once. Unlike [`Command::Append`], this enforces the size limit.
+    /// Sets a value exactly once. Unlike [`Command::Put`], this does not wait if the store is full.
     ///
     /// # Errors
-    /// Returns the server's message if the value would become too large. The value is then
-    /// unchanged.
+    /// Returns the server's message if the store is full. The value is then unchanged.
+    ///
+    /// # Cancel safety
+    /// The same as for [`Clerk::submit`].
+    pub async fn put(&mut self, key: String, value: String) -> Result<(), String> {
+        self.write(Steps::put(self.stored_key(key), value)).await
+    }
+
+    /// Appends to a value exactly once. Unlike [`Command::Append`], this enforces the size limit of
+    /// a value, and does not wait if the store is full.
+    ///
+    /// # Errors
+    /// Returns the server's message if the value would become too large or the store is full. The
+    /// value is then unchanged.
     ///
     /// # Cancel safety
     /// The same as for [`Clerk::submit`].
     pub async fn append(&mut self, key: String, value: String) -> Result<(), String> {
-        let key = match self {
+        self.write(Steps::append(self.stored_key(key), value)).await
+    }
+
+    fn stored_key(&self, key: String) -> String {
+        match self {
             AnyClerk::Lab3(_) => key,
             AnyClerk::Lab4(_) => stored_key(&key, slot(&key)),
-        };
-        let output = self.submit(Command::Steps(Steps::append(key, value))).await;
+        }
+    }
+
+    async fn write(&mut self, steps: Steps) -> Result<(), String> {
+        let output = self.submit(Command::Steps(steps)).await;
         Steps::refusal(&output).map_or(Ok(()), Err)
     }
 }

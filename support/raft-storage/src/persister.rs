@@ -57,6 +57,8 @@ pub(crate) struct StoredData {
     pub(crate) snapshot: Bytes,
     /// The size of the service's data in bytes, if the service reports it.
     pub(crate) counted: Option<usize>,
+    /// Whether the service itself refuses the commands for which its data has no room.
+    pub(crate) is_limited_by_service: bool,
     #[cfg(feature = "disk")]
     pub(crate) note: disk::NoteAndRecoverySettings,
     pub(crate) saves: u64,
@@ -152,6 +154,12 @@ impl Persister {
         self.lock().counted = bytes;
     }
 
+    /// Declares that the service itself refuses the commands for which its data has no room. A
+    /// leader then limits only the log, so that even an overfull store accepts deletions.
+    pub fn leave_limit_to_service(&self) {
+        self.lock().is_limited_by_service = true;
+    }
+
     /// Returns the number of bytes that currently count against the limit.
     pub fn used_bytes(&self) -> usize {
         let stored = self.lock();
@@ -167,10 +175,13 @@ impl Persister {
     /// it has stored, a full store accepts a little more, because a command that deletes data must
     /// itself fit into the log. The limit then applies to the log and to the store separately.
     pub fn takes(&self, bytes: usize) -> bool {
-        let (Some(limit), Some(counted)) = (self.bytes_max, self.lock().counted) else {
-            return self.has_room(bytes);
+        let Some(limit) = self.bytes_max else { return true };
+        let stored = self.lock();
+        let Some(counted) = stored.counted else {
+            return stored.log_bytes() + stored.snapshot.len() + bytes <= limit;
         };
-        counted.max(self.raft_state_size()) + bytes <= limit + RESERVE_FOR_DELETIONS
+        let counted = if stored.is_limited_by_service { 0 } else { counted };
+        counted.max(stored.log_bytes()) + bytes <= limit + RESERVE_FOR_DELETIONS
     }
 
     /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the

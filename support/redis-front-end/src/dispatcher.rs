@@ -21,7 +21,7 @@ use crate::{
     clerk_pool::{ClerkPool, NOT_EXECUTED_ERROR},
     client::{Client, CommandAction, QueuedCommand},
     cluster,
-    limits::LARGE_DATA_THRESHOLD_BYTES,
+    limits::{LARGE_DATA_THRESHOLD_BYTES, STORE_FULL},
     parse,
     retry_order::RetryOrder,
 };
@@ -30,9 +30,6 @@ use crate::{
 pub const READ_TIMEOUT: Duration = Duration::from_secs(4);
 /// The additional time that a write gets for each megabyte.
 const TIME_PER_MEGABYTE: Duration = Duration::from_millis(500);
-/// The reply to a write that was not executed for lack of space.
-const STORE_FULL_ERROR: &str =
-    "OOM this store is full: its keys and values have reached --store-bytes-max";
 
 /// The settings that affect Redis clients.
 #[derive(Clone, Copy, Debug)]
@@ -256,7 +253,7 @@ impl<S: Store> Dispatcher<S> {
             if seems_full {
                 match self.is_full(&batch.routing_key, new_bytes, deadline).await {
                     Some(false) => {}
-                    Some(true) => return Frame::Error(STORE_FULL_ERROR.into()),
+                    Some(true) => return Frame::Error(STORE_FULL.into()),
                     None => return Frame::Error(NOT_EXECUTED_ERROR.into()),
                 }
             }
@@ -267,7 +264,11 @@ impl<S: Store> Dispatcher<S> {
                 .await
             {
                 Ok(answers) if answers.first().is_some_and(Frame::is_postponed) => {
-                    Frame::postponed()
+                    if is_read {
+                        Frame::postponed()
+                    } else {
+                        Frame::Error(STORE_FULL.into())
+                    }
                 }
                 Ok(answers) if answers.first().is_some_and(Frame::is_discarded) => {
                     Frame::discarded()

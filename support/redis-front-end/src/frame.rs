@@ -34,6 +34,8 @@ impl Frame {
     /// Returns the result of a batch that was not executed because its reply would exceed the limit
     /// in its `Step::Limits`, or of a read that may have overtaken another. The command is tried
     /// again after the earlier replies have been sent, so this result never reaches a client.
+    ///
+    /// A store also gives this result to a write for which it has no room.
     pub fn postponed() -> Frame {
         Frame::Error(POSTPONED_MARKER.into())
     }

@@ -26,4 +26,7 @@ pub(crate) const TRANSACTION_TOO_LARGE: &str =
 pub const VALUE_TOO_LARGE: &str = "ERR value would exceed 32 MiB";
 /// The result of a step that would exceed [`REPLY_BYTES_MAX`].
 pub const REPLY_TOO_LARGE: &str = "ERR reply would exceed 32 MiB";
+/// The reply to a write that was not executed for lack of space.
+pub const STORE_FULL: &str =
+    "OOM this store is full: its keys and values have reached --store-bytes-max";
 pub(crate) const TOO_MANY_KEYS: &str = "ERR the names of all keys exceed 32 MiB: use SCAN";

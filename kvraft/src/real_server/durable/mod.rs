@@ -1,11 +1,13 @@
 //! The backend of a server that stores its state on disk. Unlike in the labs, that state may be
-//! large, and a single command may take seconds. This backend therefore differs in four ways:
+//! large, and a single command may take seconds. This backend therefore differs in five ways:
 //!
 //! * A retry of a pending or large command uses the first attempt's log entry, and adds no other.
 //! * Snapshots are encoded from a copy of the state machine, on another thread.
 //! * The leader's snapshots are decoded into a copy too, so the state machine is not locked.
 //! * Old replies are discarded if they take too much space.
+//! * A write that would exceed the size limit of the store is refused.
 
+pub(super) mod limit;
 mod replies;
 #[cfg(test)]
 mod tests;
@@ -21,7 +23,7 @@ use raft::{ApplyMsg, ApplyReceiver, Index, Persister, Term};
 use redis_front_end::{block_if_large, limits::LARGE_DATA_THRESHOLD_BYTES};
 use tokio::{sync::oneshot, task::JoinHandle};
 
-use self::replies::ReplySweeper;
+use self::{limit::StoreLimit, replies::ReplySweeper};
 use crate::{
     machine::StateMachine,
     replica::Replica,
@@ -35,18 +37,21 @@ use crate::{
 /// same time.
 const SNAPSHOT_THRESHOLD_RANGE: Range<f64> = 0.5..0.75;
 
-/// The backend of a server whose storage is on disk.
-pub(crate) struct DurableBackend {
+/// The backend of a server whose storage is on disk, or may be replaced.
+pub(crate) struct DurableBackend<S: StateMachine> {
     persister: Persister,
     pending_calls: Mutex<PendingCalls>,
+    limit: StoreLimit<S>,
 }
 
-impl DurableBackend {
-    /// Returns the backend for `persister`, or `None` if that storage is in memory.
-    pub(crate) fn if_on_disk(persister: Persister) -> Option<DurableBackend> {
-        persister
-            .is_on_disk()
-            .then(|| DurableBackend { persister, pending_calls: Mutex::default() })
+impl<S: StateMachine> DurableBackend<S> {
+    /// Returns the backend for `persister`, or `None` if that is the storage of the labs.
+    pub(crate) fn for_storage(persister: Persister) -> Option<Self> {
+        (persister.is_on_disk() || persister.is_replaceable()).then(|| DurableBackend {
+            limit: StoreLimit::new(persister.clone()),
+            persister,
+            pending_calls: Mutex::default(),
+        })
     }
 
     fn lock_pending_calls(&self) -> MutexGuard<'_, PendingCalls> {
@@ -54,11 +59,7 @@ impl DurableBackend {
     }
 
     /// Applies messages until the channel is closed, and saves snapshots in the background.
-    pub(crate) async fn apply_forever<S: StateMachine>(
-        &self,
-        server: &Arc<Shared<S>>,
-        receiver: ApplyReceiver,
-    ) {
+    pub(crate) async fn apply_forever(&self, server: &Arc<Shared<S>>, receiver: ApplyReceiver) {
         let persister = &self.persister;
         let log_bytes_max = server.lock_replica().switch_to_background_snapshots();
         let log_bytes_max =
@@ -75,19 +76,26 @@ impl DurableBackend {
                         server.lock_replica().copy_if_snapshot_is_due((limit * threshold) as usize)
                 {
                     // The copy is swept separately, because the original keeps its replies.
-                    sweeper.clone().sweep(&mut copy, persister.bytes_max());
-                    let save = server.clone().save_snapshot(persister.clone(), applied, copy);
-                    snapshot = Some(tokio::spawn(server.clone().run_until_killed(save)));
+                    self.sweep(&mut sweeper.clone(), &mut copy);
+                    if self.limit.exceeds_snapshot(&copy) {
+                        tracing::warn!(
+                            "the store is too large for a snapshot, so delete some keys"
+                        );
+                    } else {
+                        let save = server.clone().save_snapshot(persister.clone(), applied, copy);
+                        snapshot = Some(tokio::spawn(server.clone().run_until_killed(save)));
+                    }
                     threshold = rand::random_range(SNAPSHOT_THRESHOLD_RANGE);
                 }
                 let Some(message) = receiver.try_take() else { break };
-                if let ApplyMsg::Command { index, command, .. } = &message {
-                    applied = *index;
+                let (ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. }) = message;
+                if let ApplyMsg::Command { command, .. } = &message {
+                    applied = index;
                     let entry_bytes = command.len();
                     block_if_large(entry_bytes, || server.apply_message(message));
                     self.lock_pending_calls().remove_applied_calls(applied, entry_bytes);
                     if sweeper.count_entry() {
-                        sweeper.sweep(&mut server.lock_replica().machine, persister.bytes_max());
+                        self.sweep(&mut sweeper, &mut server.lock_replica().machine);
                     }
                 } else {
                     let server = server.clone();
@@ -95,20 +103,27 @@ impl DurableBackend {
                         .run_blocking(move || server.install_snapshot_from_leader(message))
                         .await;
                 }
+                self.limit.record_applied(index);
             }
         }
+    }
+
+    /// Discards the stored replies for which the data and the sessions leave no room.
+    fn sweep(&self, sweeper: &mut ReplySweeper, machine: &mut S) {
+        let bytes_max = self.limit.measure_sessions(machine);
+        sweeper.sweep(machine, bytes_max);
     }
 
     /// Appends a command to the log, and returns the channel for its result. A retry whose first
     /// attempt has not been applied yet waits for that attempt's entry, and appends nothing. Nor
     /// does a retry of a large command that was applied while the retry was on its way.
-    pub(crate) fn start<S: StateMachine>(
+    pub(crate) fn start(
         &self,
         server: &Shared<S>,
         command: S::Command,
     ) -> Result<AnswerReceiver<S::Output>, NotLeader> {
         let Some((client, serial)) = S::call(&command) else {
-            return server.start(command).map(|(_, answer)| answer);
+            return self.limit.start(server, command).map(|(_, answer)| answer);
         };
         let first_attempt = self.lock_pending_calls().index_and_term_of(client, serial);
         if let Some(entry) = first_attempt {
@@ -122,7 +137,7 @@ impl DurableBackend {
                 return Ok(answer);
             }
         }
-        let (entry, answer) = server.start(command)?;
+        let (entry, answer) = self.limit.start(server, command)?;
         self.lock_pending_calls().insert(client, serial, entry);
         Ok(answer)
     }

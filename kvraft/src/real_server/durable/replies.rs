@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Replies of up to this size are kept, because the error would not be much shorter.
-const SHORT_REPLY_BYTES_MAX: usize = 80;
+pub(super) const SHORT_REPLY_BYTES_MAX: usize = 80;
 /// Long replies may take the store's limit divided by this number, if the data leaves that room.
 const LIMIT_DIVISOR: usize = 16;
 /// The room for long replies even in a full store, so that a clerk can retry a recent write.

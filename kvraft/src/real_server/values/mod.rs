@@ -21,7 +21,7 @@ use bucket::Bucket;
 pub(crate) const BUCKETS: u64 = 1 << 14;
 /// The maximum number of bytes that a snapshot needs to encode the lengths of one key and its
 /// value.
-const PAIR_OVERHEAD_BYTES: usize = 10;
+pub(crate) const PAIR_OVERHEAD_BYTES: usize = 10;
 
 /// The type tag of the map in a snapshot. It must keep the name `HashMap`, because existing
 /// snapshots contain that tag.

@@ -31,20 +31,17 @@ pub(crate) enum Command {
 
 pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow::Result<()> {
     let text = |bytes: &OsString| text::from_bytes(bytes.as_bytes());
-    let request = match &command {
-        Command::Get { key } => kv::Command::Get { key: text(key) },
-        Command::Put { key, value } => kv::Command::Put { key: text(key), value: text(value) },
-        Command::Append { key, value } => {
-            return create_clerk(connection, &text(key))
-                .await?
-                .append(text(key), text(value))
-                .await
-                .map_err(anyhow::Error::msg);
+    let (Command::Get { key } | Command::Put { key, .. } | Command::Append { key, .. }) = &command;
+    let mut clerk = create_clerk(connection, &text(key)).await?;
+    let answer = match &command {
+        Command::Get { .. } => clerk.submit(kv::Command::Get { key: text(key) }).await,
+        Command::Put { value, .. } => {
+            return clerk.put(text(key), text(value)).await.map_err(anyhow::Error::msg);
+        }
+        Command::Append { value, .. } => {
+            return clerk.append(text(key), text(value)).await.map_err(anyhow::Error::msg);
         }
     };
-    let answer = create_clerk(connection, request.key()).await?.submit(request).await;
-    // A put has no output.
-    let Command::Get { key } = command else { return Ok(()) };
     let value = text::to_bytes(&answer);
     if connection.json {
         println!(

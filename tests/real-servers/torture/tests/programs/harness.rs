@@ -259,6 +259,22 @@ impl Group {
     }
 }
 
+/// Calls `test` with a group of Lab 3, and then with a group of Lab 4 that owns all shards. It also
+/// gets the arguments with which `kvctl` reaches it.
+pub(crate) fn in_both_labs(flags: &[&str], test: impl Fn(&mut Group, &[&str])) {
+    let host = random_loopback_host();
+    let mut group = Group::start("kvserver", &host, 7000, flags);
+    let servers = group.addresses();
+    test(&mut group, &["--servers", &servers]);
+    drop(group);
+    let controller = Group::start("ctrlerd", &host, 7100, &[]);
+    let target = ["--controller", &controller.addresses()];
+    let mut group =
+        Group::start("shardserver", &host, 7200, &[flags, &target, &["--gid", "1"]].concat());
+    kvctl_output(&[&target[..], &["join", "1", &group.addresses()]].concat());
+    test(&mut group, &target);
+}
+
 /// Runs `kvctl` with these arguments, and returns its exit status and output, even if it fails.
 pub(crate) fn kvctl(arguments: &[&str]) -> Output {
     command_for_program("kvctl").args(arguments).output().expect("the program starts")

@@ -11,7 +11,9 @@ use std::{
 use redis::{Commands, Connection};
 use serde_json::Value;
 
-use crate::harness::{Group, Server, kvctl, kvctl_output, random_loopback_host, wait_until};
+use crate::harness::{
+    Group, Server, in_both_labs, kvctl, kvctl_output, random_loopback_host, wait_until,
+};
 
 fn connect(group: &Group, id: usize) -> Connection {
     let client = redis::Client::open(format!("redis://{}", group.redis_address(id as u16)));
@@ -116,6 +118,30 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
             let () = client.set("k", &value).expect("there is room again");
         }
     }
+}
+
+/// Twelve runs of `kvctl` compete for the room for four values.
+#[test]
+fn the_limit_of_a_store_holds_for_every_client() {
+    in_both_labs(&["--store-bytes-max", "450000"], |group, target| {
+        let value = "v".repeat(100_000);
+        let write = |key: usize| {
+            let command = [["put", "append"][key % 2], &key.to_string(), &value];
+            let output = kvctl(&[target, &["--timeout", "60"], &command].concat());
+            let message = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.success() || message.contains("OOM"), "{message}");
+            output.status.success()
+        };
+        let acknowledged: Vec<bool> = thread::scope(|scope| {
+            let writers: Vec<_> = (0..12).map(|key| scope.spawn(move || write(key))).collect();
+            writers.into_iter().map(|writer| writer.join().expect("no panic")).collect()
+        });
+        assert_eq!(acknowledged.iter().filter(|&&is_done| is_done).count(), 4, "{acknowledged:?}");
+        let mut client = connect(group, 0);
+        let deleted: Vec<bool> = (0..12).map(|key| client.del(key).expect("it fits")).collect();
+        assert_eq!(deleted, acknowledged);
+        assert!(write(0), "there is room again");
+    });
 }
 
 /// A short command that requests gigabytes is refused, and a pipeline that requests gigabytes is
