@@ -3,10 +3,17 @@
 #[cfg(test)]
 mod tests;
 
-use std::{collections::HashMap, io, iter, mem, pin::Pin, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    future::pending,
+    io, iter, mem,
+    pin::{Pin, pin},
+    sync::Arc,
+    time::Duration,
+};
 
 use bytes::{Bytes, BytesMut};
-use futures::future::{MaybeDone, maybe_done};
+use futures::future::{MaybeDone, maybe_done, select};
 use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadHalf, WriteHalf, split},
     sync::RwLockReadGuard,
@@ -17,6 +24,8 @@ use crate::{
     client::Client,
     dispatcher::{CommandFuture, Dispatcher, LocalOrderingKey, Reply},
     encode::{self, ProtocolVersion},
+    limits::REPLY_BYTES_MAX,
+    queue::CommandQueue,
     reader::CommandReader,
     retry_order::RetryOrder,
 };
@@ -40,6 +49,10 @@ struct Pipeline<'a, S: Store, W> {
     writer: WriteHalf<W>,
     output: BytesMut,
     replies: Vec<(ReplyInProgress<'a>, ProtocolVersion, Option<CommandFuture<'a>>)>,
+    /// The commands that come after those of `replies`, and are executed in turn.
+    queue: CommandQueue<'a>,
+    /// One element per command since the first one in `queue`: its reply, or `None` if it is queued.
+    queued_replies: Vec<(Option<Frame>, ProtocolVersion)>,
     /// How many of `replies` belong to writes that return values.
     writes_with_values: usize,
     retry_order: &'a RetryOrder,
@@ -50,8 +63,8 @@ struct Pipeline<'a, S: Store, W> {
 }
 
 impl<S: Store> Dispatcher<S> {
-    /// Serves a client until it disconnects. Its commands run concurrently, but those for one key
-    /// keep their order.
+    /// Serves a client until it disconnects. Its commands take effect in order. In a sharded store,
+    /// that holds only within each slot.
     ///
     /// # Errors
     /// Returns an error if the connection fails, or the client violates the protocol or speaks HTTP.
@@ -68,6 +81,8 @@ impl<S: Store> Dispatcher<S> {
             writer,
             output: BytesMut::new(),
             replies: Vec::new(),
+            queue: CommandQueue::default(),
+            queued_replies: Vec::new(),
             writes_with_values: 0,
             retry_order: &retry_order,
             slots: HashMap::new(),
@@ -90,7 +105,7 @@ impl<S: Store> Dispatcher<S> {
                     pipeline.start_command(&mut reader, slots, (reply, client.version)).await?;
                 }
                 // More input may arrive while the replies are sent.
-                Ok(_) if !pipeline.replies.is_empty() => {
+                Ok(_) if pipeline.unsent_count() > 0 => {
                     pipeline.send_all_replies(&mut reader).await?;
                 }
                 Ok(_) => {
@@ -99,8 +114,8 @@ impl<S: Store> Dispatcher<S> {
                     }
                 }
                 Err(error) => {
-                    let error_reply = MaybeDone::Done(Frame::Error(error.0.clone()));
-                    pipeline.replies.push((error_reply, client.version, None));
+                    let error_reply = Frame::Error(error.0.clone());
+                    pipeline.queued_replies.push((Some(error_reply), client.version));
                     pipeline.send_all_replies(&mut reader).await?;
                     reader.drain(DRAIN_TIMEOUT).await;
                     return Err(io::Error::new(io::ErrorKind::InvalidData, error));
@@ -133,15 +148,26 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
                 .is_some_and(|before| before != local_order || local_order.is_none())
         };
         let is_alone = matches!(reply, Reply::Alone(_));
-        let is_full = self.replies.len() == IN_FLIGHT_MAX
+        let would_overtake_queue =
+            !self.queued_replies.is_empty() && !matches!(reply, Reply::Ready(_) | Reply::InTurn(_));
+        let is_full = self.unsent_count() == IN_FLIGHT_MAX
             || self.writes_with_values == WRITES_WITH_VALUES_MAX;
-        if is_alone || is_full || slots.iter().any(may_overtake) {
+        if is_alone || would_overtake_queue || is_full || slots.iter().any(may_overtake) {
             self.send_all_replies(reader).await?;
         }
         if self.shutdown_lock.is_none() {
             self.shutdown_lock = Some(self.dispatcher.shutdown_lock.read().await);
         }
         let (mut reply, retry) = match reply {
+            Reply::InTurn(command) => {
+                self.queue.push(command);
+                self.queued_replies.push((None, version));
+                return Ok(());
+            }
+            Reply::Ready(answer) if !self.queued_replies.is_empty() => {
+                self.queued_replies.push((Some(answer), version));
+                return Ok(());
+            }
             Reply::Ready(answer) => (MaybeDone::Done(answer), None),
             Reply::Pending(future) | Reply::Alone(future) => (maybe_done(future), None),
             Reply::WriteWithValues(future) => {
@@ -164,6 +190,11 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
             self.wait_for_replies(reader).await;
         }
         Ok(())
+    }
+
+    /// Returns the number of commands whose replies have not been sent.
+    fn unsent_count(&self) -> usize {
+        self.replies.len() + self.queued_replies.len()
     }
 
     /// Returns whether an earlier command for one of these slots may still be running.
@@ -200,14 +231,45 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
                 reader.read_during(self.retry_order.drive_in_order(iter::once(&mut reply))).await;
             }
             let answer = Pin::new(&mut reply).take_output().expect("the reply was awaited above");
-            let output = &mut self.output;
-            block_if_large(answer.size(), move || encode::write(&answer, version, output));
+            self.encode_reply(answer, version);
         }
+        self.execute_queue(reader).await?;
         self.slots.clear();
         self.writes_with_values = 0;
         self.send_encoded_replies(reader).await?;
         self.shutdown_lock = None;
         Ok(())
+    }
+
+    /// Executes the queued commands, and encodes their replies. Earlier replies are sent meanwhile,
+    /// but the commands wait for that only if the client has fallen far behind.
+    async fn execute_queue(&mut self, reader: &mut CommandReader<ReadHalf<W>>) -> io::Result<()> {
+        let (mut queue, mut answers) = (mem::take(&mut self.queue), Vec::new().into_iter());
+        for (ready, version) in mem::take(&mut self.queued_replies) {
+            if ready.is_none() && answers.len() == 0 {
+                if self.output.len() >= REPLY_BYTES_MAX {
+                    self.send_encoded_replies(reader).await?;
+                }
+                let next = pin!(queue.execute_next(self.dispatcher, self.retry_order));
+                let mut next = maybe_done(next);
+                let send = async {
+                    // An error recurs when the remaining replies are sent.
+                    self.writer.write_all_buf(&mut self.output).await.ok();
+                    pending::<()>().await
+                };
+                let execute = self.retry_order.drive_in_order(iter::once(&mut next));
+                reader.read_during(select(pin!(execute), pin!(send))).await;
+                answers = Pin::new(&mut next).take_output().expect("it was awaited").into_iter();
+            }
+            let answer = ready.or_else(|| answers.next()).expect("a command has been executed");
+            self.encode_reply(answer, version);
+        }
+        Ok(())
+    }
+
+    fn encode_reply(&mut self, answer: Frame, version: ProtocolVersion) {
+        let output = &mut self.output;
+        block_if_large(answer.size(), move || encode::write(&answer, version, output));
     }
 
     /// Sends the replies that have been encoded so far.

@@ -23,6 +23,7 @@ use crate::{
     cluster,
     limits::{LARGE_DATA_THRESHOLD_BYTES, STORE_FULL},
     parse,
+    queue::WaitingCommand,
     retry_order::RetryOrder,
 };
 
@@ -75,6 +76,8 @@ pub(crate) type CommandFuture<'a> = Pin<Box<dyn Future<Output = Frame> + Send + 
 /// A reply, or a future that produces it.
 pub(crate) enum Reply<'a> {
     Ready(Frame),
+    /// A command for a store that is not sharded, which its connection executes in turn.
+    InTurn(WaitingCommand<'a>),
     Pending(CommandFuture<'a>),
     /// Like `Pending`, but no other command of the client may be in flight at the same time.
     Alone(CommandFuture<'a>),
@@ -96,6 +99,22 @@ impl<S: Store> Dispatcher<S> {
     /// Returns the deadline of a read that arrived at `since`.
     pub(crate) fn read_deadline(&self, since: Instant) -> Instant {
         since + READ_TIMEOUT.max(self.options.write_timeout)
+    }
+
+    /// Returns the deadline of a write that arrived at `since`, and may add `new_bytes`.
+    pub(crate) fn write_deadline(&self, since: Instant, new_bytes: usize) -> Instant {
+        since + self.options.write_timeout + TIME_PER_MEGABYTE * (new_bytes >> 20) as u32
+    }
+
+    /// Returns the current term if this server leads the group of `slot`, and tries itself first.
+    pub(crate) fn local_leader_term(&self, slot: u16) -> Option<Term> {
+        self.store.leader_term(slot).filter(|_| S::TRIES_LOCAL_FIRST)
+    }
+
+    /// Counts a write of `new_bytes`, and returns whether the store may lack the room for it.
+    pub(crate) fn seems_full_after(&self, new_bytes: usize) -> bool {
+        let written = self.recently_written.fetch_add(new_bytes, Ordering::Relaxed) + new_bytes;
+        new_bytes > 0 && !self.store.has_room(written)
     }
 
     /// Parses a command that arrived at `since`, and returns its slots and its reply.
@@ -160,15 +179,22 @@ impl<S: Store> Dispatcher<S> {
     }
 
     /// Like [`Dispatcher::begin_steps`], but keeps a pipeline from holding many large replies at
-    /// once.
+    /// once. If the store is not sharded, leaves the execution to the connection's queue.
     fn begin_data_command<'a>(
         &'a self,
-        steps: Vec<Step>,
+        mut steps: Vec<Step>,
         arrival: (Instant, bool),
         retry_order: &'a RetryOrder,
         is_pipelined: bool,
         to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Clone + Send + 'a,
     ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
+        if !S::IS_SHARDED && !steps.is_empty() {
+            let reply = self.route(&mut steps, arrival).map(|Route { slots, .. }| {
+                let batch = self.batch_with_stored_keys(steps, slots[0]);
+                Reply::InTurn(WaitingCommand::new(batch, slots[0], arrival.0, Box::new(to_reply)))
+            });
+            return (Vec::new(), reply.unwrap_or_else(|error_reply| error_reply));
+        }
         let is_read = steps.iter().all(Step::is_read);
         if !is_pipelined || !is_read && steps.iter().all(|step| step.returned_value_count() == 0) {
             return self.begin_steps(steps, arrival, retry_order, false, to_reply);
@@ -198,6 +224,7 @@ impl<S: Store> Dispatcher<S> {
                 | Reply::Alone(answer)
                 | Reply::WriteWithValues(answer)
                 | Reply::Pipelined(answer, _) => answer.await,
+                Reply::InTurn(_) => unreachable!("`begin_steps` queues no command"),
             }
         });
         (slots, Reply::Pipelined(first, command))
@@ -219,13 +246,9 @@ impl<S: Store> Dispatcher<S> {
         let new_bytes = steps.iter().map(Step::added_bytes_max).sum();
         let deadline = match arrival {
             (since, _) if is_read => self.read_deadline(since),
-            (since, _) => {
-                since + self.options.write_timeout + TIME_PER_MEGABYTE * (new_bytes >> 20) as u32
-            }
+            (since, _) => self.write_deadline(since, new_bytes),
         };
-        let recently_written =
-            self.recently_written.fetch_add(new_bytes, Ordering::Relaxed) + new_bytes;
-        let seems_full = new_bytes > 0 && !self.store.has_room(recently_written);
+        let seems_full = self.seems_full_after(new_bytes);
         if Instant::now() >= deadline {
             return (Vec::new(), Reply::Ready(Frame::Error(NOT_EXECUTED_ERROR.into())));
         }
@@ -234,50 +257,61 @@ impl<S: Store> Dispatcher<S> {
             Err(error_reply) => return (Vec::new(), error_reply),
         };
         let slot = slots[0];
-        for key in steps.iter_mut().flat_map(Step::keys_mut) {
-            *key = self.store.stored_key(mem::take(key), slot);
-        }
-        let routing_key = steps
-            .iter_mut()
-            .flat_map(Step::keys_mut)
-            .next()
-            .map_or_else(String::new, |key| key.clone());
+        let mut batch = self.batch_with_stored_keys(steps, slot);
         if is_pipelined || !is_read {
-            steps.insert(0, Step::Limits { is_pipelined });
+            batch.steps.insert(0, Step::Limits { is_pipelined });
         }
-        let batch = Batch { routing_key, steps };
         let leader_term = leader_term.filter(|_| S::TRIES_LOCAL_FIRST);
         let appends_on_first_poll = !seems_full && new_bytes < LARGE_DATA_THRESHOLD_BYTES;
         let local_order = leader_term.filter(|_| appends_on_first_poll).map(|term| (term, is_read));
         let reply = Reply::Pending(Box::pin(async move {
-            if seems_full {
-                match self.is_full(&batch.routing_key, new_bytes, deadline).await {
-                    Some(false) => {}
-                    Some(true) => return Frame::Error(STORE_FULL.into()),
-                    None => return Frame::Error(NOT_EXECUTED_ERROR.into()),
-                }
-            }
             let retry_order = leader_term.and(Some(retry_order));
-            match self
-                .clerks
-                .execute(&self.store, (S::shard(slot), retry_order), batch, deadline)
-                .await
-            {
-                Ok(answers) if answers.first().is_some_and(Frame::is_postponed) => {
-                    if is_read {
-                        Frame::postponed()
-                    } else {
-                        Frame::Error(STORE_FULL.into())
-                    }
-                }
-                Ok(answers) if answers.first().is_some_and(Frame::is_discarded) => {
-                    Frame::discarded()
-                }
+            match self.execute_batch(batch, (slot, retry_order), seems_full, deadline).await {
                 Ok(answers) => to_reply(answers.into_iter()),
+                Err(error) if error.is_postponed() && !is_read => Frame::Error(STORE_FULL.into()),
                 Err(error_reply) => error_reply,
             }
         }));
         (slots.into_iter().map(|slot| (slot, local_order)).collect(), reply)
+    }
+
+    /// Returns a batch of these steps, whose first key belongs to `slot`, with the keys in the form
+    /// that the store uses.
+    fn batch_with_stored_keys(&self, mut steps: Vec<Step>, slot: u16) -> Batch {
+        for key in steps.iter_mut().flat_map(Step::keys_mut) {
+            *key = self.store.stored_key(mem::take(key), slot);
+        }
+        let first_key = steps.iter_mut().flat_map(Step::keys_mut).next();
+        Batch { routing_key: first_key.cloned().unwrap_or_default(), steps }
+    }
+
+    /// Executes a batch, and returns the result of each step. If the store `seems_full`, first asks
+    /// it for its size. See [`ClerkPool::execute`] for `retry_order`.
+    ///
+    /// # Errors
+    /// Returns the error reply for the client, or [`Frame::postponed`] if nothing was executed
+    /// because the store or the reply lacks the room.
+    pub(crate) async fn execute_batch(
+        &self,
+        batch: Batch,
+        (slot, retry_order): (u16, Option<&RetryOrder>),
+        seems_full: bool,
+        deadline: Instant,
+    ) -> Result<Vec<Frame>, Frame> {
+        if seems_full {
+            let new_bytes = batch.steps.iter().map(Step::added_bytes_max).sum();
+            match self.is_full(&batch.routing_key, new_bytes, deadline).await {
+                Some(false) => {}
+                Some(true) => return Err(Frame::postponed()),
+                None => return Err(Frame::Error(NOT_EXECUTED_ERROR.into())),
+            }
+        }
+        let route = (S::shard(slot), retry_order);
+        let answers = self.clerks.execute(&self.store, route, batch, deadline).await?;
+        match answers.first() {
+            Some(first) if first.is_postponed() || first.is_discarded() => Err(first.clone()),
+            _ => Ok(answers),
+        }
     }
 
     /// Returns the slots of the steps' keys, and whether this server is their leader.

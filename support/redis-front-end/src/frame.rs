@@ -3,6 +3,8 @@
 
 use std::fmt::{self, Write};
 
+use crate::limits::REPLY_TOO_LARGE;
+
 /// The text that marks the result of a postponed batch. See `Frame::postponed`.
 const POSTPONED_MARKER: &str = "POSTPONED";
 /// The text of `Frame::discarded`. Clients do not retry after this error code.
@@ -51,6 +53,11 @@ impl Frame {
 
     pub(crate) fn is_discarded(&self) -> bool {
         matches!(self, Frame::Error(text) if text == DISCARDED_ERROR)
+    }
+
+    /// Returns whether this is the result of a step for which the batch's reply had no room.
+    pub(crate) fn is_too_large(&self) -> bool {
+        matches!(self, Frame::Error(text) if text == REPLY_TOO_LARGE)
     }
 
     /// Creates a bulk string.

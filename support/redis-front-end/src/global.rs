@@ -125,7 +125,7 @@ impl<S: Store> Dispatcher<S> {
         new_bytes: usize,
         deadline: Instant,
     ) -> Option<bool> {
-        self.recently_written.store(new_bytes, Ordering::Relaxed);
+        let written = self.recently_written.swap(new_bytes, Ordering::Relaxed);
         let Some(limit) = self.store.size_limit() else { return Some(false) };
         if !self
             .store
@@ -136,10 +136,13 @@ impl<S: Store> Dispatcher<S> {
         {
             return Some(false);
         }
-        Some(
-            self.sum_over_shards(Step::Bytes, deadline).await.ok()? + new_bytes as i64
-                > limit as i64,
-        )
+        let stored = self.sum_over_shards(Step::Bytes, deadline).await.ok()?;
+        let is_full = stored + new_bytes as i64 > limit as i64;
+        if is_full {
+            // The local state may still show room, so the next write must ask too.
+            self.recently_written.fetch_add(written, Ordering::Relaxed);
+        }
+        Some(is_full)
     }
 
     /// Returns the sum of a step's results over all shards of this server's group.

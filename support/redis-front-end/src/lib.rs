@@ -13,6 +13,7 @@
 //! | `command`, `command_table` | [`parse`] the arguments into a [`Command`] |
 //! | `client` | tracks the connection's state, and queues the commands of a transaction |
 //! | `dispatcher` | routes the command, and sets its deadline |
+//! | `queue` | merges it with its neighbours in a pipeline, unless the store is sharded |
 //! | `clerk_pool`, `retry_order` | submit it to the store, and handle timeouts and retries |
 //! | `frame`, `encode` | represent and encode the reply |
 //!
@@ -35,6 +36,7 @@ mod global;
 mod inline;
 pub mod limits;
 mod parser;
+mod queue;
 mod reader;
 mod retry_order;
 mod step;

@@ -1,4 +1,4 @@
-//! Keeps a client's pipelined commands for one slot in order.
+//! Keeps a client's pipelined commands for one slot of a sharded store in order.
 //!
 //! Such commands may be in flight together only if each *starts locally*: its first poll hands it
 //! to this server, as the leader, whose log then orders the writes. The connection

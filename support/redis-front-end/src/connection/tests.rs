@@ -1,5 +1,7 @@
 //! Tests of pipelining, against a store in which each command takes a given time.
 
+mod one_group;
+
 use std::{collections::VecDeque, future::ready, sync::Mutex};
 
 use tokio::{
@@ -111,8 +113,8 @@ async fn pipeline_replies<const SHARDED: bool>(
     pipeline_replies_from(dispatcher(store), commands).await
 }
 
-async fn pipeline_replies_from<const SHARDED: bool>(
-    dispatcher: Arc<Dispatcher<SlowStore<SHARDED>>>,
+async fn pipeline_replies_from(
+    dispatcher: Arc<Dispatcher<impl Store>>,
     commands: &[&str],
 ) -> Vec<String> {
     let (mut client, server) = duplex(1 << 20);
@@ -131,7 +133,7 @@ async fn pipeline_replies_from<const SHARDED: bool>(
 /// Pipelines commands that take the given times, and returns the order in which they complete.
 async fn completion_order(term: Option<Term>, commands: &[&str], seconds: &[u32]) -> Vec<usize> {
     let times = Arc::new(Mutex::new(seconds.iter().map(|&seconds| seconds * SECOND).collect()));
-    let store = SlowStore::<false> { times, term, ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term, ..SlowStore::default() };
     pipeline_replies(store.clone(), commands).await;
     let left = store.done.lock().expect("not poisoned").clone();
     left.into_iter().map(|left| commands.len() - 1 - left).collect()
@@ -145,7 +147,7 @@ async fn commands_for_one_key_keep_their_order() {
     assert_eq!(completion_order(Some(1), &[set, get, set], &[2, 1, 0]).await, [0, 1, 2]);
     assert_eq!(completion_order(None, &[set, set], &[1, 0]).await, [0, 1], "at a follower");
     assert_eq!(
-        completion_order(Some(1), &["MSET j v k v", get], &[1, 0]).await,
+        completion_order(Some(1), &["MSET {k}j v k v", get], &[1, 0]).await,
         [0, 1],
         "a GET must wait for an MSET whose second key it reads"
     );
@@ -160,7 +162,7 @@ async fn commands_for_one_key_keep_their_order() {
 #[tokio::test(start_paused = true)]
 async fn commands_keep_their_order_when_the_leader_changes() {
     let times = Arc::new(Mutex::new([3, 2, 1].map(|seconds| seconds * SECOND).into()));
-    let store = SlowStore::<false> { times, term: Some(1), fails: true, ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term: Some(1), fails: true, ..SlowStore::default() };
     assert_eq!(
         pipeline_replies(store.clone(), &["APPEND k a", "APPEND k b", "APPEND k c"]).await.len(),
         4
@@ -173,7 +175,7 @@ async fn commands_keep_their_order_when_the_leader_changes() {
 async fn nothing_overtakes_a_command_whose_clerk_starts_elsewhere() {
     let times = Arc::new(Mutex::new([1, 1, 1].map(|seconds| seconds * SECOND).into()));
     let store = SlowStore { times, term: Some(1), starts_elsewhere: Some(1), ..Default::default() };
-    pipeline_replies::<false>(store.clone(), &["APPEND k a", "APPEND k b", "APPEND k c"]).await;
+    pipeline_replies::<true>(store.clone(), &["APPEND k a", "APPEND k b", "APPEND k c"]).await;
     assert_eq!(*store.done.lock().expect("not poisoned"), [2, 1, 0], "the commands were reordered");
 }
 
@@ -183,7 +185,7 @@ async fn nothing_overtakes_a_command_whose_clerk_starts_elsewhere() {
 async fn a_retry_waits_until_an_earlier_write_that_has_timed_out_is_settled() {
     let times = [2 * WRITE_TIMEOUT, SECOND, SECOND, Duration::ZERO];
     let times = Arc::new(Mutex::new(times.into()));
-    let store = SlowStore::<false> { times, term: Some(1), fails: true, ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term: Some(1), fails: true, ..SlowStore::default() };
     let answers = pipeline_replies(store, &["APPEND k a", "APPEND k b"]).await;
     assert!(answers[..2].iter().all(|answer| answer.starts_with("-UNCERTAIN ")), "{answers:?}");
 }
@@ -215,7 +217,7 @@ async fn independent_commands_run_concurrently() {
         let times = Arc::new(Mutex::new(vec![SECOND; commands.len()].into()));
         let start = Instant::now();
         pipeline_replies(
-            SlowStore::<false> { times, term: Some(1), ..SlowStore::default() },
+            SlowStore::<true> { times, term: Some(1), ..SlowStore::default() },
             commands,
         )
         .await;
@@ -228,7 +230,7 @@ async fn independent_commands_run_concurrently() {
 #[tokio::test(start_paused = true)]
 async fn a_client_can_read_a_protocol_error_after_it_has_finished_sending() {
     let (mut client, server) = duplex(1 << 10);
-    let connection = tokio::spawn(dispatcher(SlowStore::<false>::default()).serve(server));
+    let connection = tokio::spawn(dispatcher(SlowStore::<true>::default()).serve(server));
     client.write_all(b"*1\r\n:1\r\n").await.expect("the server reads");
     client.write_all(&[0; 1 << 20]).await.expect("the server keeps reading");
     let (mut answer, start) = (String::new(), Instant::now());
@@ -245,14 +247,14 @@ async fn a_client_can_read_a_protocol_error_after_it_has_finished_sending() {
 async fn a_command_past_its_deadline_is_not_started() {
     // The second duration is for the no-op that settles the write.
     let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT, Duration::ZERO].into()));
-    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term: Some(1), ..SlowStore::default() };
     let answers = pipeline_replies(store.clone(), &["SET k v", "GET k"]).await;
     assert!(answers[0].starts_with("-UNCERTAIN "), "{answers:?}");
     assert!(answers[1].starts_with("-CLUSTERDOWN "), "{answers:?}");
     // A late command must also be rejected after reads that timed out, which are not followed by a
     // no-op.
     let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT; 4].into()));
-    let store = SlowStore::<false> { times: times.clone(), ..SlowStore::default() };
+    let store = SlowStore::<true> { times: times.clone(), ..SlowStore::default() };
     let answers = self::pipeline_replies(store, &["GET k", "GET k", "SET k v"]).await;
     assert!(answers[2].starts_with("-CLUSTERDOWN "), "{answers:?}");
     assert_eq!(times.lock().expect("not poisoned").len(), 2, "only the reads should have started");
@@ -264,7 +266,7 @@ async fn a_command_past_its_deadline_is_not_started() {
 async fn a_deadline_is_measured_from_the_arrival_of_the_command() {
     let times = Arc::new(Mutex::new([3 * SECOND, 3 * SECOND, Duration::ZERO].into()));
     let (mut client, server) = duplex(1 << 10);
-    tokio::spawn(dispatcher(SlowStore::<false> { times, ..SlowStore::default() }).serve(server));
+    tokio::spawn(dispatcher(SlowStore::<true> { times, ..SlowStore::default() }).serve(server));
     let start = Instant::now();
     client.write_all(b"SET k 1\r\n").await.expect("the buffer has room");
     tokio::time::sleep(SECOND).await;
@@ -282,7 +284,7 @@ async fn a_deadline_is_measured_from_the_arrival_of_the_command() {
 #[tokio::test(start_paused = true)]
 async fn a_client_may_send_everything_before_it_reads() {
     let (mut client, server) = duplex(1 << 10);
-    tokio::spawn(dispatcher(SlowStore::<false>::default()).serve(server));
+    tokio::spawn(dispatcher(SlowStore::<true>::default()).serve(server));
     let input = "PING abc\r\n".repeat(10_000) + "QUIT\r\n";
     let wrote = tokio::time::timeout(SECOND, client.write_all(input.as_bytes())).await;
     wrote.expect("client and server are deadlocked").expect("the server reads");
@@ -295,7 +297,7 @@ async fn a_client_may_send_everything_before_it_reads() {
 #[tokio::test(start_paused = true)]
 async fn the_number_of_commands_in_flight_is_limited() {
     let times = Arc::new(Mutex::new(vec![SECOND; 2 * IN_FLIGHT_MAX + 1].into()));
-    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term: Some(1), ..SlowStore::default() };
     // Writes to one key run concurrently. The first group of concurrent commands contains only
     // those that arrived in the first read from the connection.
     let (commands, start) = (["SET a 1"; 2 * IN_FLIGHT_MAX + 1], Instant::now());
@@ -346,7 +348,7 @@ async fn a_transaction_may_have_no_keys() {
 #[tokio::test(start_paused = true)]
 async fn later_commands_wait_while_a_write_checks_the_size_limit() {
     let times = Arc::new(Mutex::new([0, 1, 0, 0].map(|seconds| seconds * SECOND).into()));
-    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term: Some(1), ..SlowStore::default() };
     let commands = ["SET a 12345", "SET k 12345", "SET k x"];
     let answers = pipeline_replies_from(
         dispatcher_with_redirect_option(SlowStore { size_limit: Some(10), ..store.clone() }, false),
@@ -366,7 +368,7 @@ async fn later_commands_wait_while_a_write_checks_the_size_limit() {
 #[tokio::test(start_paused = true)]
 async fn hello_and_quit_affect_only_later_commands() {
     let times = Arc::new(Mutex::new([Duration::ZERO].into()));
-    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term: Some(1), ..SlowStore::default() };
     let answers =
         pipeline_replies(store, &["CONFIG GET x", "HELLO 3", "CONFIG GET x", "QUIT", "SET k v"])
             .await;
@@ -381,7 +383,7 @@ async fn hello_and_quit_affect_only_later_commands() {
 #[tokio::test(start_paused = true)]
 async fn a_shutdown_waits_for_replies_and_blocks_new_commands() {
     let times = Arc::new(Mutex::new([Duration::ZERO].into()));
-    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let store = SlowStore::<true> { times, term: Some(1), ..SlowStore::default() };
     let (dispatcher, (mut client, server)) = (dispatcher(store.clone()), duplex(16));
     tokio::spawn(dispatcher.clone().serve(server));
     client

@@ -225,3 +225,17 @@ fn a_write_with_a_large_reply_is_not_overtaken() {
     wait_until("the last write is executed", || observer.exists("ready") == Ok(true));
     assert_eq!(observer.strlen("data"), Ok(3));
 }
+
+/// Together the replies exceed the limit for one reply, but each command's own reply fits.
+#[test]
+fn pipelined_commands_do_not_share_the_limit_of_a_reply() {
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
+    let mut client = connect(&group, (group.wait_for_leader() + 1) % 3);
+    let (value, mut pipeline) = ("v".repeat(900_000), redis::pipe());
+    for key in 0..40 {
+        let () = client.set(key, &value).expect("the write succeeds");
+        pipeline.get_del(key).incr("count", 1).ignore();
+    }
+    assert!(pipeline.query(&mut client) == Ok(vec![value; 40]));
+    assert_eq!(client.get("count"), Ok(40));
+}
