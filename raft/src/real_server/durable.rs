@@ -112,6 +112,7 @@ impl Shared {
         if self.is_killed()
             || !(first_index..=last_applied).contains(&index)
             || newest.fetch_max(index, Ordering::AcqRel) >= index
+            || !self.wait_for_followers(index, snapshot.len()).await
         {
             return;
         }
@@ -168,6 +169,7 @@ impl Shared {
         };
         match reply {
             Ok(LargeReply::Entry(reply)) if reply != AppendEntriesReply::REFUSAL => {
+                self.real_server_state().last_answers.record(to);
                 self.step(|core, now| core.append_entries_reply(to, sent, reply, now));
             }
             _ => self.handle_failure(to, seq, sent.term).await,
@@ -185,8 +187,8 @@ impl Shared {
                 if needs_another == Some(true) {
                     tracing::warn!(
                         "server {to} needs another snapshot, because the log was compacted while \
-                         it received the previous one. If this repeats, raise --log-bytes-max on \
-                         all servers, or that server will not catch up until the writes slow down"
+                         it received the previous one. If this repeats, its link is too slow for \
+                         the writes, and it will not catch up until they slow down"
                     );
                 }
             }

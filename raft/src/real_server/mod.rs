@@ -1,5 +1,6 @@
 //! Everything that Raft needs to run on real machines. The labs use none of it.
 //!
+//! * [`catch_up`] postpones compaction while a follower needs the log.
 //! * [`durable`] is the backend for a server with a disk.
 //! * [`peer`] adds the id of the sender's directory to Raft's requests.
 //! * [`pieces`] sends large entries and snapshots in several RPCs.
@@ -37,6 +38,7 @@
 //! service has provided, which the service's clerks may use too. Flow control (`flow.rs`) allows
 //! one transfer per follower at a time, and repeats it only if it fails.
 
+mod catch_up;
 mod durable;
 mod peer;
 mod pieces;
@@ -61,8 +63,9 @@ pub(crate) struct RealServerState {
     /// The ends for transfers.
     transfer_peers: Vec<RaftEnd>,
     reads: read_index::PendingReads,
-    /// The last index of the newest snapshot that was passed to the disk.
+    /// The last index of the newest snapshot that was passed to the disk, or waits for that.
     newest_snapshot: AtomicU64,
+    last_answers: catch_up::LastAnswers,
     pieces: pieces::PieceTransferState,
     #[cfg(feature = "disk")]
     rejoining: Option<rejoin::RejoinState>,
@@ -77,6 +80,7 @@ impl RealServerState {
         RealServerState {
             reads: read_index::PendingReads::new(peers.len()),
             newest_snapshot: AtomicU64::new(0),
+            last_answers: catch_up::LastAnswers::new(peers.len()),
             pieces: pieces::PieceTransferState::new(&transfer_peers),
             #[cfg(feature = "disk")]
             rejoining: rejoin::RejoinState::new(persister, &peers, me),

@@ -40,6 +40,10 @@ struct Cluster {
 
 impl Cluster {
     fn new() -> Cluster {
+        Cluster::with_storage(Persister::simulated)
+    }
+
+    fn with_storage(storage: impl Fn() -> Persister) -> Cluster {
         let net = Network::new(1, Latency::None);
         let server = |me: usize| {
             let end = |to: usize| {
@@ -49,7 +53,7 @@ impl Cluster {
                 end.client()
             };
             let (sender, applied) = apply_channel();
-            let raft = Raft::make([0, 1, 2].map(end).into(), me, Persister::simulated(), sender);
+            let raft = Raft::make([0, 1, 2].map(end).into(), me, storage(), sender);
             net.add_server(me, Server::new().with(raft.service()).with(raft.piece_service()));
             (raft, applied)
         };
@@ -121,6 +125,73 @@ async fn a_snapshot_is_sent_until_it_arrives() {
     assert!(
         matches!(applied, Some(ApplyMsg::Snapshot { index: 1, snapshot, .. }) if snapshot == large_payload())
     );
+}
+
+/// Starts a cluster, and commits an entry that does not reach one follower, although its heartbeats
+/// do. Returns the cluster, its leader, and the name of the leader's end to that follower.
+async fn cluster_with_lagging_follower(bytes_max: Option<usize>) -> (Cluster, Raft, String) {
+    let cluster = Cluster::with_storage(|| match bytes_max {
+        Some(bytes_max) => {
+            let persister = Persister::simulated().limited(bytes_max);
+            persister.count(Some(0));
+            persister
+        }
+        None => Persister::simulated(),
+    });
+    let leader = cluster.wait_for_leader().await;
+    let (raft, end) =
+        (cluster.servers[leader].0.clone(), format!("{leader} to {}", (leader + 1) % 3));
+    cluster.net.keep_requests_from(&end, 100_000);
+    raft.start(large_payload());
+    cluster.next_applied_message(leader).await;
+    (cluster, raft, end)
+}
+
+/// Returns whether the server has replaced the first entry with a snapshot after a long time.
+async fn compacts_its_log(raft: &Raft) -> bool {
+    sleep(TIMEOUT).await;
+    *raft.term_and_log_indices().1.start() > 1
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_keeps_its_log_until_a_follower_has_caught_up() {
+    let (cluster, leader, end) = cluster_with_lagging_follower(Some(1 << 30)).await;
+    leader.snapshot(1, large_payload());
+    assert!(!compacts_its_log(&leader).await);
+    cluster.net.keep_no_requests(&end);
+    assert!(compacts_its_log(&leader).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_keeps_its_log_only_up_to_twice_the_snapshot_and_the_limit_of_its_storage() {
+    for (bytes_max, snapshot_bytes) in [(1 << 30, 200_000), (400_000, 1 << 20)] {
+        let (_cluster, leader, _) = cluster_with_lagging_follower(Some(bytes_max)).await;
+        leader.snapshot(1, vec![0; snapshot_bytes]);
+        assert!(!compacts_its_log(&leader).await);
+        leader.start(large_payload());
+        assert!(compacts_its_log(&leader).await);
+    }
+}
+
+/// If a service does not report its size, the log counts towards the limit of its storage.
+#[tokio::test(start_paused = true)]
+async fn a_leader_does_not_keep_a_log_that_would_make_it_refuse_commands() {
+    let (_cluster, leader, _) = cluster_with_lagging_follower(Some(400_000)).await;
+    leader.shared.persister.count(None);
+    leader.snapshot(1, large_payload());
+    assert!(compacts_its_log(&leader).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_does_not_keep_its_log_for_a_silent_follower_or_on_unlimited_storage() {
+    let (cluster, leader, _) = cluster_with_lagging_follower(Some(1 << 30)).await;
+    leader.snapshot(1, large_payload());
+    let follower = (leader.status().expect("the lock is free").server + 1) % 3;
+    cluster.servers[follower].0.kill();
+    assert!(compacts_its_log(&leader).await);
+    let (_cluster, leader, _) = cluster_with_lagging_follower(None).await;
+    leader.snapshot(1, large_payload());
+    assert!(compacts_its_log(&leader).await);
 }
 
 /// A peer with an empty log. It takes a minute for each entry or snapshot, and counts them.
