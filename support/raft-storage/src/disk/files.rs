@@ -3,12 +3,16 @@
 use std::{
     fs, io,
     io::{Read, Write},
+    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     thread,
 };
 
 use bytes::Bytes;
 use memmap2::Mmap;
+
+/// The permissions of a file that only its owner can read and write.
+pub(super) const PRIVATE_FILE_MODE: u32 = 0o600;
 
 /// Progress is logged each time this many bytes of a file have been read.
 const BYTES_PER_PROGRESS_REPORT: u64 = 64 << 20;
@@ -112,8 +116,8 @@ impl Folder for RealFolder {
 
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>> {
         let mut options = fs::File::options();
-        let path = self.path.join(name);
-        Ok(Box::new(options.read(true).write(true).create(true).truncate(true).open(path)?))
+        options.read(true).write(true).create(true).truncate(true).mode(PRIVATE_FILE_MODE);
+        Ok(Box::new(options.open(self.path.join(name))?))
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {

@@ -401,6 +401,11 @@ fn snapshot_name(number: u64) -> String {
     format!("snapshot-{number:08}")
 }
 
+/// Returns whether a file with this name is a finished snapshot.
+pub(super) fn is_snapshot_name(name: &str) -> bool {
+    parse_file_number(name, "snapshot").is_some()
+}
+
 /// Parses the number from a file name such as `log-00000007`, if the name starts with `kind`.
 fn parse_file_number(name: &str, kind: &str) -> Option<u64> {
     let digits = name.strip_prefix(kind)?.strip_prefix('-')?;

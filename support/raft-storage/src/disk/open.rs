@@ -2,6 +2,7 @@
 
 use std::{
     fs, io,
+    os::unix::fs::{DirBuilderExt, PermissionsExt},
     path::{Path, PathBuf},
     sync::{Arc, Mutex},
 };
@@ -10,13 +11,17 @@ use std::{
 use super::forgetful;
 use super::{
     Change, Persister, StoredData,
-    files::{Folder, RealFolder},
+    files::{Folder, PRIVATE_FILE_MODE, RealFolder},
     journal::{self, Journal, RecoveredData},
     writer::{DiskWriterHandle, Writer},
 };
 
 /// The process that holds the lock on this file owns the directory.
 const LOCK_FILE_NAME: &str = "lock";
+/// The permissions of a directory that only its owner can enter.
+const PRIVATE_DIRECTORY_MODE: u32 = 0o700;
+/// The permissions that the umask restricts for an ordinary directory.
+const ORDINARY_DIRECTORY_MODE: u32 = 0o777;
 
 /// The error for a directory that cannot be opened. Its contents were not changed.
 #[derive(Debug, thiserror::Error)]
@@ -75,6 +80,7 @@ impl Reason {
 impl Persister {
     /// Opens the storage in a directory, which is created if necessary. `owner` identifies the
     /// server, for example "server 2 of cluster 7f3a". A directory with another owner is refused.
+    /// Only the user of this process can read the stored data.
     ///
     /// After a crash, the storage contains every save that was durable, and possibly some of the
     /// saves that came next, in order and without gaps.
@@ -90,9 +96,22 @@ impl Persister {
         let lock = lock_directory(path).map_err(fail)?;
         let (mut disk, stored, writer) =
             restore_from_folder(open_file_system_folder(path), owner).map_err(fail)?;
+        if let Err(error) = make_snapshots_private(path) {
+            tracing::warn!(target: "raft", %error, "cannot keep other users from reading the snapshot");
+        }
         disk.start(writer, Some(lock));
         Ok(Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None })
     }
+}
+
+/// Restricts the snapshots to their owner. The log is written anew at each start, but a snapshot
+/// keeps the permissions that a copy or an earlier release gave it. The directory keeps its own,
+/// because it may hold other files too.
+fn make_snapshots_private(path: &Path) -> io::Result<()> {
+    let names = RealFolder::new(path).file_names()?;
+    names.iter().filter(|name| journal::is_snapshot_name(name)).try_for_each(|name| {
+        fs::set_permissions(path.join(name), fs::Permissions::from_mode(PRIVATE_FILE_MODE))
+    })
 }
 
 /// Returns the real directory. In tests, the environment variable `FORGETFUL_DISK` selects one that
@@ -140,17 +159,18 @@ fn replay_changes(recovered: &mut RecoveredData) -> StoredData {
     stored
 }
 
-/// Creates a directory and its missing ancestors. Syncs the parent of each, so that they survive a
-/// power failure.
-fn create_durably(folder: &Path) -> io::Result<()> {
+/// Creates a directory with the permissions `mode`, and its missing ancestors. Syncs the parent of
+/// each, so that they survive a power failure.
+fn create_durably(folder: &Path, mode: u32) -> io::Result<()> {
     if folder.is_dir() {
         return Ok(());
     }
     let parent =
         folder.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    create_durably(parent)?;
+    create_durably(parent, ORDINARY_DIRECTORY_MODE)?;
     // Another server may have created it in the meantime.
-    fs::create_dir(folder).or_else(|error| if folder.is_dir() { Ok(()) } else { Err(error) })?;
+    let created = fs::DirBuilder::new().mode(mode).create(folder);
+    created.or_else(|error| if folder.is_dir() { Ok(()) } else { Err(error) })?;
     fs::File::open(parent)?.sync_all()
 }
 
@@ -181,7 +201,7 @@ pub(super) fn lock_directory(folder: &Path) -> Result<DirectoryLock, Reason> {
         let what = what.to_owned();
         move |source| Reason::io(what, source)
     };
-    create_durably(folder).map_err(io("create the directory"))?;
+    create_durably(folder, PRIVATE_DIRECTORY_MODE).map_err(io("create the directory"))?;
     // Do not truncate an existing file, in case the directory belongs to another program.
     let file = fs::File::options().append(true).create(true).open(folder.join(LOCK_FILE_NAME));
     let file = file.map_err(io("write to the directory"))?;

@@ -7,6 +7,7 @@
 mod bad_input;
 mod clients;
 mod cluster;
+mod data_directory;
 mod formats;
 mod groups;
 mod harness;
