@@ -50,33 +50,41 @@ fn invalid_arguments_are_explained() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("kv.toml");
     let path = file.to_str().expect("UTF-8");
-    assert_kvserver_fails_with(&["--id", "3", "--peers", "a:1,b:1"], 2, "there is no peer 3");
-    assert_kvserver_fails_with(&["--id", "0"], 2, "--peers");
-    let taken = listener.local_addr().expect("the socket is bound").to_string();
-    assert_kvserver_fails_with(&["--id", "0", "--peers", &taken], 1, "in use");
     assert_kvserver_fails_with(
-        &["--id", "0", "--peers", "127.0.0.1:0", "--listen", &taken],
+        &["--in-memory", "--id", "3", "--peers", "a:1,b:1"],
+        2,
+        "there is no peer 3",
+    );
+    assert_kvserver_fails_with(&["--in-memory", "--id", "0"], 2, "--peers");
+    let taken = listener.local_addr().expect("the socket is bound").to_string();
+    assert_kvserver_fails_with(&["--in-memory", "--id", "0", "--peers", &taken], 1, "in use");
+    assert_kvserver_fails_with(
+        &["--in-memory", "--id", "0", "--peers", "127.0.0.1:0", "--listen", &taken],
         1,
         "in use",
     );
     assert_kvserver_fails_with(
-        &["--id", "0", "--peers", "no.such.host.invalid:1"],
+        &["--in-memory", "--id", "0", "--peers", "no.such.host.invalid:1"],
         2,
         "no.such.host.invalid",
     );
-    assert_kvserver_fails_with(&["--id", "0", "--peers", "0.0.0.0:0"], 2, "--insecure");
     assert_kvserver_fails_with(
-        &["--id", "0", "--peers", "127.0.0.1:0", "--redis", "0.0.0.0:0"],
+        &["--in-memory", "--id", "0", "--peers", "0.0.0.0:0"],
         2,
         "--insecure",
     );
     assert_kvserver_fails_with(
-        &["--id", "0", "--peers", "127.0.0.1:0", "--cluster", "my lab"],
+        &["--in-memory", "--id", "0", "--peers", "127.0.0.1:0", "--redis", "0.0.0.0:0"],
+        2,
+        "--insecure",
+    );
+    assert_kvserver_fails_with(
+        &["--in-memory", "--id", "0", "--peers", "127.0.0.1:0", "--cluster", "my lab"],
         2,
         "without spaces",
     );
     assert_kvserver_fails_with(
-        &["--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"],
+        &["--in-memory", "--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"],
         2,
         "nowhere/ca.pem",
     );
@@ -251,6 +259,7 @@ async fn the_settings_take_effect() {
     let line = [
         "kvserver",
         "--id=1",
+        "--in-memory",
         "--advertise=kv.example:6379",
         "--elsewhere=moved",
         "--redis",

@@ -82,12 +82,7 @@ impl ServerProcess {
                 // The error's message already includes its causes, which anyhow would print again.
                 opened.map_err(|error| anyhow::anyhow!("{error}"))?
             }
-            None => {
-                tracing::warn!(
-                    "--data was not given, so this server will lose its state when it exits"
-                );
-                Persister::new()
-            }
+            None => Persister::new(),
         };
         let persister = persister.limited(settings.store_bytes_max).replaceable();
         let persister = if settings.accept_loss { persister.accepting_loss() } else { persister };

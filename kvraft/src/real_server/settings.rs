@@ -3,7 +3,7 @@
 use std::{env, path::PathBuf};
 
 use clap::{
-    Args, ValueEnum,
+    ArgGroup, Args, ValueEnum,
     builder::{PathBufValueParser, TypedValueParser},
 };
 
@@ -20,6 +20,7 @@ pub(super) const DEFAULT_WRITE_TIMEOUT_MS: u64 = 800;
 
 /// The settings that all server programs share.
 #[derive(Args, Clone, Debug)]
+#[command(group = ArgGroup::new("storage").required(true))]
 pub struct Settings {
     /// A TOML file whose keys are the names of these flags; a flag overrides the file
     #[arg(long, value_name = "FILE", value_parser = paths())]
@@ -31,9 +32,12 @@ pub struct Settings {
     /// server: HOST:PORT,HOST:PORT,…
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, value_parser = address)]
     pub(super) peers: Vec<String>,
-    /// The data directory; without it, the server loses its state when it exits
-    #[arg(long, value_name = "FOLDER", value_parser = paths())]
+    /// The data directory, which is created if necessary
+    #[arg(long, value_name = "FOLDER", value_parser = paths(), group = "storage")]
     pub(super) data: Option<PathBuf>,
+    /// Use no data directory, so that the server loses its state when it exits
+    #[arg(long, group = "storage")]
+    in_memory: bool,
     /// The data directory was restored from a copy: wait for all other servers before voting. Pass
     /// this until the server has caught up, and leave it out at later starts
     #[arg(long)]

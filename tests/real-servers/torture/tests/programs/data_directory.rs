@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::harness::{in_both_labs, kvctl_output, wait_until};
+use crate::harness::{command_for_program, in_both_labs, kvctl_output, wait_until};
 
 /// Returns whether only the owner has access. A file that has just been removed counts as private.
 fn is_private(path: &Path) -> bool {
@@ -40,4 +40,21 @@ fn stored_values_are_private_to_the_user_of_the_server() {
         let files = files_with_data(&folder);
         assert!(files.iter().all(|file| is_private(file)), "{files:?}");
     });
+}
+
+/// Without `--data`, a server would forget acknowledged writes when it exits. There is no peer 1,
+/// so a server that accepts its arguments exits too, but names neither flag.
+#[test]
+fn a_server_needs_either_a_data_directory_or_the_flag_in_memory() {
+    let lab_4 = ["--gid=1", "--controller=127.0.0.1:0"];
+    for (program, own) in [("kvserver", &[][..]), ("ctrlerd", &[]), ("shardserver", &lab_4)] {
+        for storage in [&[][..], &["--data=unused", "--in-memory"]] {
+            let mut server = command_for_program(program);
+            server.args(["--id=1", "--peers=127.0.0.1:0"]).args(own).args(storage);
+            let output = server.output().expect("the program starts");
+            let message = String::from_utf8_lossy(&output.stderr);
+            assert_eq!(output.status.code(), Some(2), "{message}");
+            assert!(message.contains("--data") && message.contains("--in-memory"), "{message}");
+        }
+    }
 }

@@ -44,6 +44,7 @@ fn the_status_command_fails_if_a_server_is_down_or_cannot_catch_up() {
         if peer == id { address.into() } else { format!("{}:{}", group.host, 1 + peer) }
     });
     let mut alone = command_for_program("kvserver");
+    alone.arg("--in-memory");
     alone.args(["--id", &id.to_string(), "--peers", &peers.collect::<Vec<String>>().join(",")]);
     let _alone = Server::start(&mut alone);
     let (_, problem, code) = run_kvctl_status(&target);
@@ -76,6 +77,7 @@ fn metrics_tell_how_full_a_store_is() {
     let metrics = format!("{host}:9000");
     let mut server = command_for_program("kvserver");
     server.args([
+        "--in-memory",
         "--id",
         "0",
         "--peers",
@@ -133,9 +135,15 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
     };
     let address = free.local_addr().expect("the socket is bound").to_string();
     drop(free);
-    let _server = Server::start(
-        command_for_program("kvserver").args(["--id", "0", "--peers", &address, "--tls", &own]),
-    );
+    let _server = Server::start(command_for_program("kvserver").args([
+        "--in-memory",
+        "--id",
+        "0",
+        "--peers",
+        &address,
+        "--tls",
+        &own,
+    ]));
     let ask =
         |args: &[&str]| kvctl_output(&[&["--servers", &address, "--tls", &own], args].concat());
     ask(&["put", "k", "v"]);

@@ -166,6 +166,7 @@ fn metrics_on_a_loopback_address_need_no_certificate() {
     let (address, metrics) = (format!("{host}:7000"), format!("{host}:7180"));
     let mut server = command_for_program("kvserver");
     server.args([
+        "--in-memory",
         "--id",
         "0",
         "--peers",
@@ -201,8 +202,13 @@ fn a_certificate_contains_the_authority_key_identifier() {
 fn a_client_with_another_cluster_name_is_refused() {
     let host = random_loopback_host();
     let address = format!("{host}:7000");
-    let mut server =
-        Server::start(command_for_program("kvserver").args(["--id", "0", "--peers", &address]));
+    let mut server = Server::start(command_for_program("kvserver").args([
+        "--in-memory",
+        "--id",
+        "0",
+        "--peers",
+        &address,
+    ]));
     let output =
         kvctl(&["--servers", &address, "--cluster", "other", "--timeout", "1", "get", "k"]);
     assert_eq!(output.status.code(), Some(1));
