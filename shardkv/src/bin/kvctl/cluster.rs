@@ -1,7 +1,12 @@
 //! `kvctl cluster`, which `make cluster` runs. It starts all servers on this machine, in the
 //! foreground.
 
-use std::{collections::BTreeMap, env, path::PathBuf, process::Stdio};
+use std::{
+    collections::BTreeMap,
+    env, fs,
+    path::{Path, PathBuf},
+    process::Stdio,
+};
 
 use anyhow::Context;
 use clap::Args;
@@ -12,6 +17,7 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
+use raft::Persister;
 use shardctrler::{Clerk, Gid};
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
@@ -24,6 +30,10 @@ use tokio_util::sync::CancellationToken;
 use crate::ConnectionArgs;
 
 const SERVERS_PER_GROUP: u16 = 3;
+/// The default folder for the data. It is outside `target`, which `cargo clean` deletes.
+const DEFAULT_FOLDER: &str = "cluster-data";
+/// The default folder of earlier releases.
+const FORMER_DEFAULT_FOLDER: &str = "target/cluster";
 
 #[derive(Args)]
 pub(crate) struct Arguments {
@@ -31,7 +41,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(3..=4), default_value = "3")]
     lab: u8,
     /// The folder for the servers' data; a later run continues with the same data
-    #[arg(long, value_name = "FOLDER", default_value = "target/cluster", value_parser = real_server::paths())]
+    #[arg(long, value_name = "FOLDER", default_value = DEFAULT_FOLDER, value_parser = real_server::paths())]
     data: PathBuf,
     /// The local address on which the servers listen
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]
@@ -125,6 +135,9 @@ impl Group {
 /// Runs the cluster until Ctrl-C. `connection` supplies the cluster's name and certificates.
 pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> anyhow::Result<()> {
     let party = connection.client_identity()?;
+    if arguments.data == Path::new(DEFAULT_FOLDER) {
+        move_data_out_of_target()?;
+    }
     let groups: &[Group] = if arguments.lab == 3 { &LAB_3_GROUPS } else { &LAB_4_GROUPS };
     let mut terminate = signal(SignalKind::terminate())?;
     let shutdown = CancellationToken::new();
@@ -166,6 +179,30 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
     }
     shutdown.cancel();
     ended.await
+}
+
+/// Moves the data of each lab from the former default folder to the present one, unless that has
+/// data of the same lab.
+fn move_data_out_of_target() -> anyhow::Result<()> {
+    for lab in ["lab-3", "lab-4"] {
+        let [from, to] =
+            [FORMER_DEFAULT_FOLDER, DEFAULT_FOLDER].map(|data| Path::new(data).join(lab));
+        if !from.is_dir() || to.exists() {
+            continue;
+        }
+        let (old, new) = (from.display(), to.display());
+        let is_in_use =
+            fs::read_dir(&from)?.flatten().any(|server| Persister::is_in_use(&server.path()));
+        anyhow::ensure!(
+            !is_in_use,
+            "stop the servers that use {old}, so that it can move to {new}"
+        );
+        fs::create_dir_all(DEFAULT_FOLDER)
+            .and_then(|()| fs::rename(&from, &to))
+            .with_context(|| format!("cannot move {old} to {new}; move it with `mv`"))?;
+        println!("Moved {old} to {new}, where `cargo clean` does not delete it.");
+    }
+    Ok(())
 }
 
 /// Runs a server and prints its log. Returns whether it exited successfully.

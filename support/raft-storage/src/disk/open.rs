@@ -102,6 +102,11 @@ impl Persister {
         disk.start(writer, Some(lock));
         Ok(Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None })
     }
+
+    /// Returns whether a server has the storage in this directory open.
+    pub fn is_in_use(folder: &Path) -> bool {
+        folder.join(LOCK_FILE_NAME).exists() && matches!(lock_directory(folder), Err(Reason::InUse))
+    }
 }
 
 /// Restricts the snapshots to their owner. The log is written anew at each start, but a snapshot

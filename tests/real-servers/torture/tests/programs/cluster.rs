@@ -1,6 +1,9 @@
 //! Tests of `kvctl cluster`.
 
-use std::process::{Child, Command, Stdio};
+use std::{
+    fs,
+    process::{Child, Command, Stdio},
+};
 
 use serde_json::Value;
 
@@ -66,6 +69,37 @@ fn a_cluster_can_be_stopped_and_restarted() {
     let mut cluster = Cluster::start(&host, &data, &[]);
     assert_eq!(ask(&["get", "k"]), "vw");
     assert!(cluster.stop());
+}
+
+/// The first run uses the former default folder, which moves only once its servers have stopped.
+#[test]
+fn the_default_folder_takes_over_the_data_in_target_and_survives_its_deletion() {
+    for (lab, flag, port) in [("3", "--servers", 7100), ("4", "--controller", 7200)] {
+        let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
+        let command = |data: &[&str]| {
+            let mut command = command_for_program("kvctl");
+            command.args(["cluster", "--lab", lab, "--host", &host]).args(data);
+            command.current_dir(&folder).stdout(Stdio::null());
+            command
+        };
+        let start = |data| Cluster(command(data).spawn().expect("the program starts"));
+        let addresses = [0, 1, 2].map(|id| format!("{host}:{}", port + id)).join(",");
+        let ask =
+            |args: &[&str]| kvctl_output(&[&[flag, &addresses, "--timeout", "60"], args].concat());
+        let mut cluster = start(&["--data", "target/cluster"]);
+        ask(&["put", "k", "v"]);
+        let refused = command(&[]).output().expect("the program starts");
+        let message = String::from_utf8_lossy(&refused.stderr);
+        assert!(!refused.status.success() && message.contains("stop the servers"), "{message}");
+        wait_until_healthy(&[flag, &addresses]);
+        assert!(cluster.stop());
+        let mut cluster = start(&[]);
+        ask(&["append", "k", "w"]);
+        assert!(cluster.stop());
+        fs::remove_dir_all(folder.path().join("target")).expect("it can be removed");
+        let _cluster = start(&[]);
+        assert_eq!(ask(&["get", "k"]), "vw");
+    }
 }
 
 /// A client is refused if it lacks either the certificates or the cluster's name.
