@@ -160,7 +160,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
         }
         let (mut reply, retry) = match reply {
             Reply::InTurn(command) => {
-                self.queue.push(command);
+                self.queue.push(*command);
                 self.queued_replies.push((None, version));
                 return Ok(());
             }
@@ -255,7 +255,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
                 let send = async {
                     // An error recurs when the remaining replies are sent.
                     self.writer.write_all_buf(&mut self.output).await.ok();
-                    pending::<()>().await
+                    pending::<()>().await;
                 };
                 let execute = self.retry_order.drive_in_order(iter::once(&mut next));
                 reader.read_during(select(pin!(execute), pin!(send))).await;

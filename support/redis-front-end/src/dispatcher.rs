@@ -77,7 +77,7 @@ pub(crate) type CommandFuture<'a> = Pin<Box<dyn Future<Output = Frame> + Send + 
 pub(crate) enum Reply<'a> {
     Ready(Frame),
     /// A command for a store that is not sharded, which its connection executes in turn.
-    InTurn(WaitingCommand<'a>),
+    InTurn(Box<WaitingCommand<'a>>),
     Pending(CommandFuture<'a>),
     /// Like `Pending`, but no other command of the client may be in flight at the same time.
     Alone(CommandFuture<'a>),
@@ -191,7 +191,8 @@ impl<S: Store> Dispatcher<S> {
         if !S::IS_SHARDED && !steps.is_empty() {
             let reply = self.route(&mut steps, arrival).map(|Route { slots, .. }| {
                 let batch = self.batch_with_stored_keys(steps, slots[0]);
-                Reply::InTurn(WaitingCommand::new(batch, slots[0], arrival.0, Box::new(to_reply)))
+                let command = WaitingCommand::new(batch, slots[0], arrival.0, Box::new(to_reply));
+                Reply::InTurn(Box::new(command))
             });
             return (Vec::new(), reply.unwrap_or_else(|error_reply| error_reply));
         }

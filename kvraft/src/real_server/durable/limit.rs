@@ -21,9 +21,8 @@ use crate::{
     kv::{Command, Kv},
     machine::StateMachine,
     real_server::Steps,
-    rsm::{NotLeader, Rsm, Shared},
+    rsm::{NotLeader, Rsm, Shared, StartedCommand},
     session::{ExactlyOnce, Request},
-    waiting::AnswerReceiver,
 };
 
 /// The most that data and sessions may take in a snapshot, which must fit into one message. The
@@ -153,7 +152,7 @@ impl<S: StateMachine> StoreLimit<S> {
         &self,
         server: &Shared<S>,
         command: S::Command,
-    ) -> Result<((Index, Term), AnswerReceiver<S::Output>), NotLeader> {
+    ) -> Result<StartedCommand<S::Output>, NotLeader> {
         let (Some(methods), Some(limit)) = (self.methods.get(), self.persister.bytes_max()) else {
             return server.start(command);
         };
