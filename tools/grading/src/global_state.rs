@@ -30,12 +30,12 @@ const STATEFUL_LIBRARY_ITEMS: [&str; 11] = [
     "set_logger",
 ];
 
-/// Returns a note on the first piece of code that could keep global state, or `None` if there is
-/// none. A file that cannot be scanned counts as such code. Only files that differ from those in
+/// Describes the first piece of code that could keep global state, or returns `None` if there
+/// is none. A file that cannot be scanned counts as such code. Only files that differ from those in
 /// `pristine` are searched.
 pub(super) fn find_global_state(files: &Files, pristine: &Files) -> Option<String> {
     let mut changed = files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes));
-    let reason = changed.find_map(|(path, bytes)| match tokenize(path, bytes) {
+    changed.find_map(|(path, bytes)| match tokenize(path, bytes) {
         Ok(tokens) => first_global_state(&tokens).map(|Token { line, text, .. }| {
             let file = path.display();
             format!(
@@ -43,8 +43,7 @@ pub(super) fn find_global_state(files: &Files, pristine: &Files) -> Option<Strin
             )
         }),
         Err(error) => Some(format!("{error} and may contain global state")),
-    })?;
-    Some(format!("{reason}, so each server runs in its own process"))
+    })
 }
 
 fn first_global_state(tokens: &[Token]) -> Option<&Token> {

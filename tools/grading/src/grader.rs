@@ -15,8 +15,7 @@ use nix::sys::{
     time::TimeValLike,
 };
 use protocol::{
-    Clock, FailureKind, FaultSelection, RunSpec, SearchParameters, Section,
-    THREADS_FORBIDDEN_MESSAGE, TestKind, TraceMode,
+    Clock, FailureKind, FaultSelection, RunSpec, SearchParameters, Section, TestKind, TraceMode,
     course::{MY_TESTS_SUITE, is_my_test},
 };
 use runner::{bar::Bar, child, machine::describe_resource_shortage, order::new_run_spec, suites};
@@ -25,7 +24,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{
     blame,
-    isolation::{self, Isolation, RunMode},
+    isolation::{self, EarlierRuns, Isolation, RunMode},
     policy::{NO_DEADLINE, PlannedTest, Seed},
     result::{RunGrade, Status, TestGrade},
     sandbox::{
@@ -40,10 +39,6 @@ use handout::{Lab, white_box};
 
 /// The environment variables passed on to a run.
 const INHERITED_ENV_VARS: [&str; 4] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
-
-/// The finding that a submission's servers start threads. It is reported once per submission, not
-/// once per run.
-const THREADS_PREVENT_ISOLATION_NOTE: &str = "the submission's servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
 /// The reason that a report gives for a skipped white-box test. Such a test uses the internals of
 /// the guided handout, so it is not compiled for a solution that has its own design.
@@ -87,9 +82,6 @@ pub(super) struct Grader {
     /// Whether this grading took a typical time: something was built, but it was not the machine's
     /// first build.
     pub(super) is_typical: Cell<bool>,
-    /// Whether the submission's servers have been found to start threads. If so, they cannot be
-    /// isolated, because an isolated server's process is limited to one thread.
-    has_threads: Cell<bool>,
     /// The instant from which the submission's time limit is counted, and the CPU time that child
     /// processes had used by then.
     started_at: Cell<(Instant, Duration)>,
@@ -135,7 +127,6 @@ impl Grader {
             has_no_deadline: false,
             is_only_attempt: false,
             is_typical: Cell::new(false),
-            has_threads: Cell::new(false),
             started_at: Cell::new((Instant::now(), cpu_time_of_exited_children()?)),
             folder,
             slots: RefCell::new((0..jobs).rev().collect()),
@@ -169,10 +160,8 @@ impl Grader {
         self.kill_leftover_processes();
         self.add_failure_causes(sheet, deadline).await;
         self.run_extra_tests(sheet, deadline).await;
-        if self.has_threads.get() {
-            sheet
-                .borrow_mut()
-                .add_note_for_student_and_staff(THREADS_PREVENT_ISOLATION_NOTE.to_owned());
+        if let Some(isolation) = &self.isolation {
+            isolation.add_findings_about_threads(&mut sheet.borrow_mut());
         }
         self.finish_at_time_limit(&mut sheet.borrow_mut())
     }
@@ -229,12 +218,9 @@ impl Grader {
         while !self.has_exceeded_time(self.total_limit) {
             let Some(index) = waiting.borrow_mut().pop_front() else { break };
             let planned = sheet.borrow().planned_test(index);
-            let (done, needs_shared_memory) = {
-                let runs = &sheet.borrow().grade.tests[index].runs;
-                (runs.len(), runs.iter().any(|run| run.isolated && run.failure.is_some()))
-            };
+            let earlier = EarlierRuns::new(&sheet.borrow().grade.tests[index].runs);
             let slot = self.take_run_slot();
-            let run = self.run_all_modes(&planned, done, needs_shared_memory, slot).await;
+            let run = self.run_all_modes(&planned, earlier, slot).await;
             let is_finished = sheet.borrow_mut().record_run(index, run);
             self.run_omitted_official_tests(index, sheet, slot).await;
             self.release_run_slot(slot);
@@ -277,23 +263,22 @@ impl Grader {
         }
     }
 
-    /// Runs the test with the seed at index `index`. If the run must pass both with and without
-    /// isolation, the first failure counts. A test that skips itself when it is isolated gets the
-    /// result of a run in one process.
+    /// Runs the test with its next seed. If the run must pass both with and without isolation, the
+    /// first failure counts. A run in one process replaces an isolated run that skips itself, or
+    /// that fails for lack of a thread.
     pub(super) async fn run_all_modes(
         &self,
         planned: &PlannedTest,
-        index: usize,
-        needs_shared_memory: bool,
+        earlier: EarlierRuns,
         slot: usize,
     ) -> RunGrade {
+        let run_in = |mode| self.perform_run(planned, planned.seeds[earlier.count], slot, mode);
+        let Some(isolation) = &self.isolation else { return run_in(RunMode::Shared).await };
+        if earlier.needs_threads {
+            return isolation.judge_run_with_threads(run_in(RunMode::Shared).await);
+        }
         let has_time = !self.has_exceeded_time(self.total_limit / 2);
-        let modes = |isolation: &Isolation| {
-            isolation.required_run_modes(&planned.case, index, needs_shared_memory, has_time)
-        };
-        let isolation = self.isolation.as_ref().filter(|_| !self.has_threads.get());
-        let modes = isolation.map_or(&[RunMode::Shared][..], modes);
-        let run_in = |mode| self.perform_run(planned, planned.seeds[index], slot, mode);
+        let modes = isolation.required_run_modes(&planned.case, earlier, has_time);
         let mut shared = None;
         if modes.contains(&RunMode::Shared) {
             let run = run_in(RunMode::Shared).await;
@@ -303,23 +288,15 @@ impl Grader {
             shared = Some(run);
         }
         let isolated = run_in(RunMode::Isolated).await;
-        if self.can_fall_back_to_unisolated_runs() && failed_to_start_thread(&isolated) {
-            // An isolated server is limited to one thread. That is our limitation, not the
-            // student's bug.
-            self.has_threads.set(true);
-        } else if isolated.skip_reason().is_none() {
+        let needs_threads = isolation.excuses_failure(&isolated);
+        if !needs_threads && isolated.skip_reason().is_none() {
             return isolated;
         }
-        match shared {
+        let shared = match shared {
             Some(run) => run,
             None => run_in(RunMode::Shared).await,
-        }
-    }
-
-    /// Returns whether a submission that starts threads may fall back to runs without isolation. It
-    /// may, unless staff have required isolation for all runs.
-    fn can_fall_back_to_unisolated_runs(&self) -> bool {
-        self.isolation.as_ref().is_some_and(|isolation| !isolation.is_required_for_all_runs())
+        };
+        if needs_threads { isolation.judge_run_with_threads(shared) } else { shared }
     }
 
     /// Performs one run. For a bounded scenario (a search of all schedules up to a number of
@@ -451,11 +428,6 @@ fn cpu_time_of_exited_children() -> io::Result<Duration> {
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
     let micros = usage.user_time().num_microseconds() + usage.system_time().num_microseconds();
     Ok(Duration::from_micros(micros.unsigned_abs()))
-}
-
-/// Returns whether a run failed because a server tried to start a thread.
-fn failed_to_start_thread(run: &RunGrade) -> bool {
-    run.failure.as_ref().is_some_and(|failure| failure.message.contains(THREADS_FORBIDDEN_MESSAGE))
 }
 
 /// Builds the specification of a run.

@@ -288,9 +288,10 @@ impl<'a> Invocation<'a> {
                 pristine,
                 options.isolate,
             )?);
-            let note = global_state::find_global_state(theirs, pristine);
-            isolation.has_global_state = note.is_some();
-            grade.notes.extend(note);
+            isolation.global_state = global_state::find_global_state(theirs, pristine);
+            let consequence = "so each server runs in its own process unless it starts threads";
+            let places = isolation.global_state.iter();
+            grade.notes.extend(places.map(|place| format!("{place}, {consequence}")));
         }
         Ok(grader)
     }

@@ -9,10 +9,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{TestCase, TestKind, course::is_my_test};
+use protocol::{Failure, FailureKind, TestCase, TestKind, course::is_my_test};
 
 use super::{
     options::IsolationSetting,
+    result::RunGrade,
+    score_sheet::ScoreSheet,
     scratch::{parse_toml_file, read_folder},
     student_files::source_folder,
     submission::Files,
@@ -28,6 +30,10 @@ pub(super) const HOST_PROGRAMS_ENV_VAR: &str = "LAB_HOSTS";
 /// its version, its path in the workspace and its dependencies. With this version, the two builds
 /// share the framework, but no lab and no crate that depends on a lab.
 const LAB_VERSION_FOR_TESTS: &str = "0.1.0+judge";
+/// The finding that a submission's servers start threads. It is reported once per submission, not
+/// once per run.
+const THREADS_NOTE: &str = "the submission's servers start threads, so the runs in which they do \
+    were not isolated: all servers of such a run share one process and its memory";
 
 /// The files and settings for isolated runs, in which each of a submission's servers has its own
 /// process.
@@ -35,8 +41,8 @@ pub(super) struct Isolation {
     /// The workspace in which the tests are built.
     pub(super) files: Files,
     setting: IsolationSetting,
-    /// Whether the submission has [state](super::global_state) that can outlive its servers.
-    pub(super) has_global_state: bool,
+    /// Where the submission has [state](super::global_state) that can outlive its servers.
+    pub(super) global_state: Option<String>,
 }
 
 /// The process in which the code under test runs.
@@ -48,6 +54,25 @@ pub(super) enum RunMode {
     Isolated,
 }
 
+/// The facts about a test's runs so far that decide in which modes its next run takes place.
+#[derive(Clone, Copy, Default)]
+pub(super) struct EarlierRuns {
+    pub(super) count: usize,
+    has_isolated_failure: bool,
+    /// Whether a run could not be isolated, because the code starts threads in this test.
+    pub(super) needs_threads: bool,
+}
+
+impl EarlierRuns {
+    pub(super) fn new(runs: &[RunGrade]) -> Self {
+        Self {
+            count: runs.len(),
+            has_isolated_failure: runs.iter().any(|run| run.isolated && run.failure.is_some()),
+            needs_threads: runs.iter().any(|run| !run.isolated && run.has_threads),
+        }
+    }
+}
+
 impl Isolation {
     pub(super) fn new(
         workspace: &Path,
@@ -57,27 +82,64 @@ impl Isolation {
         Ok(Self {
             files: test_workspace_files(workspace, pristine)?,
             setting,
-            has_global_state: false,
+            global_state: None,
         })
     }
 
-    /// Returns whether all runs must be isolated, even if the submission does not need it.
-    pub(super) fn is_required_for_all_runs(&self) -> bool {
-        self.setting == IsolationSetting::Always
+    /// Returns whether an isolated run must be replaced with a run in one process, because it may
+    /// have failed for lack of a thread. That is our limitation and not the student's bug, so the
+    /// failure counts only if staff have required isolation for all runs.
+    pub(super) fn excuses_failure(&self, isolated: &RunGrade) -> bool {
+        isolated.has_threads
+            && isolated.failure.is_some()
+            && self.setting != IsolationSetting::Always
     }
 
-    /// Returns the modes in which the test must pass with the seed at index `index`.
+    /// Judges a run in one process that takes the place of an isolated run, because the code starts
+    /// threads. Global state may have hidden from the test that a server does not save its state,
+    /// so that one warning fails the run.
+    pub(super) fn judge_run_with_threads(&self, shared: RunGrade) -> RunGrade {
+        let mut run = RunGrade { has_threads: true, ..shared };
+        if self.global_state.is_some()
+            && run.has_passed()
+            && let Some(evidence) = run.unsaved_state.take()
+        {
+            let message = format!(
+                "{evidence}\nthis warning fails the run, because the code starts threads and has \
+                 global state, so a crash may not erase what a server has not saved"
+            );
+            run.failure = Some(Failure::new(FailureKind::Check, message, run.seconds));
+            // The student needs `--strict` to repeat the failure.
+            (run.strict, run.warning) = (true, None);
+        }
+        run
+    }
+
+    /// Notes if threads have kept runs from being isolated, and asks staff to review the code if
+    /// it also has global state.
+    pub(super) fn add_findings_about_threads(&self, sheet: &mut ScoreSheet) {
+        if !sheet.grade.runs().any(|run| run.has_threads && !run.isolated) {
+            return;
+        }
+        sheet.add_note_for_student_and_staff(THREADS_NOTE.to_owned());
+        sheet.grade.findings.extend(self.global_state.iter().map(|place| {
+            format!(
+                "{place}, and the tests cannot tell whether the code relies on that; check that \
+                 its servers share nothing and restart only from what they have saved"
+            )
+        }));
+    }
+
+    /// Returns the modes in which a test must pass with its next seed.
     ///
-    /// `needs_shared_memory` is true once an isolated run has failed, and all later runs are then
-    /// isolated. Otherwise that failure would be the only one, and a rule such as `4 of 5` would
-    /// tolerate it. A submission that could keep state across crashes is also isolated, but only
-    /// while `has_time` is true, because isolated runs take much longer and must leave time
-    /// for the remaining tests.
+    /// Once an isolated run has failed, all later runs are isolated. Otherwise that failure would
+    /// be the only one, and a rule such as `4 of 5` would tolerate it. A submission that could keep
+    /// state across crashes is also isolated, but only while `has_time` is true, because isolated
+    /// runs take much longer and must leave time for the remaining tests.
     pub(super) fn required_run_modes(
         &self,
         case: &TestCase,
-        index: usize,
-        needs_shared_memory: bool,
+        earlier: EarlierRuns,
         has_time: bool,
     ) -> &'static [RunMode] {
         match self.setting {
@@ -90,8 +152,10 @@ impl Isolation {
             IsolationSetting::Always => &[RunMode::Isolated],
             // Run without isolation first, because a failure in that mode is reported in more
             // detail and is faster for the student to replay.
-            IsolationSetting::First if index == 0 => &[RunMode::Shared, RunMode::Isolated],
-            IsolationSetting::First if needs_shared_memory || self.has_global_state && has_time => {
+            IsolationSetting::First if earlier.count == 0 => &[RunMode::Shared, RunMode::Isolated],
+            IsolationSetting::First
+                if earlier.has_isolated_failure || self.global_state.is_some() && has_time =>
+            {
                 &[RunMode::Isolated]
             }
             IsolationSetting::First | IsolationSetting::Never => &[RunMode::Shared],

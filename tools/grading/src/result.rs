@@ -171,6 +171,13 @@ pub(super) struct RunGrade {
     /// Whether every server had its own process.
     #[serde(default)]
     pub(super) isolated: bool,
+    /// Whether the code has tried to start a thread in an isolated run. If this run is not
+    /// isolated, it takes the place of such a run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_threads: bool,
+    /// The evidence that a server has answered before it had saved its state, if there is any.
+    #[serde(skip)]
+    pub(super) unsaved_state: Option<String>,
     /// Whether warnings counted as failures in this run, although the test is an official one.
     #[serde(default)]
     pub(super) strict: bool,

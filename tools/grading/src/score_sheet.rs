@@ -346,6 +346,7 @@ pub(super) fn run_that_could_not_start(seed: Seed, kind: FailureKind, message: S
 /// Converts a run's record to its result, truncating the text, much of which the student controls.
 pub(super) fn to_run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
     let RunRecord { seed, failure, warning, sections, seconds, wall_seconds, .. } = record;
+    let short = |text: String| shorten(&text, PartToKeep::Start(MESSAGE_BYTES_MAX));
     let output = if failure.is_some() {
         shorten(output, PartToKeep::End(OUTPUT_BYTES_MAX))
     } else {
@@ -355,8 +356,10 @@ pub(super) fn to_run_grade(record: RunRecord, hidden: bool, output: &str) -> Run
         seed,
         hidden,
         isolated: false,
+        has_threads: record.has_refused_thread,
+        unsaved_state: record.unsaved_state.map(short),
         strict: false,
-        warning: warning.map(|warning| shorten(&warning, PartToKeep::Start(MESSAGE_BYTES_MAX))),
+        warning: warning.map(short),
         failure: failure.map(truncate_failure),
         is_failed_for_time: false,
         possible_machine_fault: None,

@@ -11,6 +11,7 @@ use protocol::{TestCase, course::STEPS};
 
 use super::{
     grader::Grader,
+    isolation::EarlierRuns,
     result::{RunGrade, Status, TestGrade},
     score_sheet::ScoreSheet,
 };
@@ -139,7 +140,7 @@ impl Grader {
         while !self.has_exceeded_time(self.total_limit) {
             let Some(case) = sheet.borrow_mut().start_omitted_test(index) else { return };
             let planned = sheet.borrow().planned_test(index).single_run_of(case);
-            let run = self.run_all_modes(&planned, 0, false, slot).await;
+            let run = self.run_all_modes(&planned, EarlierRuns::default(), slot).await;
             sheet.borrow_mut().record_omitted_run(&case, run);
         }
     }

@@ -401,6 +401,13 @@ pub struct RunRecord {
     /// failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
+    /// The first evidence that a server has answered before it had saved its state. This is a
+    /// warning, but it is kept even if another warning came first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsaved_state: Option<String>,
+    /// Whether a server or a clerk in its own process has tried to start a thread, which is refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_refused_thread: bool,
     /// Which checks could not be made in this run, and how to enable them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unchecked: Option<String>,

@@ -17,7 +17,7 @@ use protocol::RuleStatistics;
 use tokio::sync::Notify;
 use trace::{
     Fields, Name,
-    invariants::{Invariants, SaveCountReader, SaveCounts, Violation},
+    invariants::{Invariants, PERSISTED_BEFORE_ANSWERED, SaveCountReader, SaveCounts, Violation},
 };
 
 /// The checks of one run. Clones share the same state.
@@ -81,6 +81,8 @@ struct ChecksState {
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<(BrokenRule, Proof)>>,
     first_warning: OnceLock<BrokenRule>,
+    /// The message of the first warning about [`PERSISTED_BEFORE_ANSWERED`].
+    unsaved_state: OnceLock<String>,
     explainers: Mutex<Vec<PossibleCauseFn>>,
     advisers: Mutex<Vec<SkippedChecksFn>>,
     counters: Mutex<Vec<RuleCountsFn>>,
@@ -98,10 +100,12 @@ impl Checks {
     /// the run. A violation in a server's own events is only a warning, because the solution emits
     /// those.
     pub fn observe(&self, event: &dyn Fields) {
-        let is_proof = event.text(Name::Topic) == Some("CLIENT");
+        let topic = event.text(Name::Topic);
+        let is_proof = topic == Some("CLIENT");
         // After a warning, what the checks have recorded about the servers may be wrong, so ignore
-        // further events from servers.
-        if !is_proof && self.warning().is_some() {
+        // further events from servers. A crash is the test's event, and is checked against the
+        // storage itself.
+        if !is_proof && topic != Some("CRASH") && self.warning().is_some() {
             return;
         }
         let Some(found) = lock_ignoring_poison(&self.shared.invariants).observe(event) else {
@@ -166,6 +170,11 @@ impl Checks {
     /// Returns the rule that the run's first warning is about, even if the run is strict.
     pub(crate) fn rule_of_first_warning(&self) -> Option<&'static str> {
         self.shared.first_warning.get().map(|warning| warning.rule)
+    }
+
+    /// Returns the first warning that a server has answered before it had saved its state.
+    pub(crate) fn unsaved_state(&self) -> Option<&str> {
+        self.shared.unsaved_state.get().map(String::as_str)
     }
 
     /// Adds a function that suggests a possible, unproven cause when a test fails.
@@ -260,6 +269,9 @@ impl Checks {
     /// Stores the violation as a warning if it is the first, and fails a strict run.
     fn warn(&self, found: BrokenRule) {
         self.shared.first_warning.get_or_init(|| found.clone());
+        if found.rule == PERSISTED_BEFORE_ANSWERED {
+            self.shared.unsaved_state.get_or_init(|| found.message.clone());
+        }
         if self.shared.strict {
             let proof = Proof::Warning(found.rule);
             self.fail(found, proof);
@@ -349,6 +361,20 @@ mod tests {
                 checks.take_violation().is_some_and(|broken| broken.rule.starts_with(rule)),
                 "{rule}"
             );
+        }
+    }
+
+    #[test]
+    fn an_earlier_warning_does_not_hide_that_a_server_has_never_saved() {
+        for (saves, is_found) in [(0, true), (1, false)] {
+            let checks = Checks::new(false);
+            checks.register_server_storage("0", move || SaveCounts::from(saves));
+            checks.report_warning("RequestVote 2", "server 0 voted twice".to_owned());
+            checks.check_get_state_result("0", 3, false);
+            checks.observe(&event(&json!({"topic": "CRASH", "event": "crash", "server": "0"})));
+            assert_eq!(checks.unsaved_state().is_some(), is_found, "{saves} saves");
+            assert_eq!(checks.warning(), Some("server 0 voted twice"));
+            assert!(!checks.has_violation());
         }
     }
 

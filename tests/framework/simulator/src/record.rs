@@ -1,8 +1,8 @@
 //! Sends a run's final record.
 
-use protocol::{Failure, FailureKind, RunMessage, RunRecord, RunSpec};
+use protocol::{Failure, FailureKind, RunMessage, RunRecord, RunSpec, THREADS_FORBIDDEN_MESSAGE};
 
-use crate::{blocking, context::Sim, recorder::Recorder, system::dying, wire::RunOutput};
+use crate::{blocking, context::Sim, processes, recorder::Recorder, system::dying, wire::RunOutput};
 
 /// Sends this run's record, which is its last message. Both the test's thread and the watchdog
 /// thread may call this. The first caller sends the record and the other waits until it is sent,
@@ -15,10 +15,17 @@ pub(crate) fn report_run_once(sim: &Sim, recorder: Option<&Recorder>) {
 fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
     sim.note_violation();
     let failure = sim.failure();
-    let failure = match &sim.shared.scheduler {
+    let mut failure = match &sim.shared.scheduler {
         Some(scheduler) => scheduler.finish_run(failure),
         None => failure,
     };
+    let has_refused_thread = processes::has_refused_thread();
+    if let Some(failure) = failure.as_mut().filter(|_| has_refused_thread) {
+        failure.message += &format!(
+            "\n{THREADS_FORBIDDEN_MESSAGE} (ISOLATE=1), but the code has tried to; use \
+             tokio::spawn to start a task instead"
+        );
+    }
     // The report of a hang names the call itself.
     if failure.as_ref().is_none_or(|failure| failure.kind != FailureKind::Hang) {
         blocking::report_first_call(sim);
@@ -33,6 +40,8 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
         seed: spec.seed,
         clock: spec.clock,
         warning: sim.checks().warning().filter(|_| failure.is_none()).map(str::to_owned),
+        unsaved_state: sim.checks().unsaved_state().map(str::to_owned),
+        has_refused_thread,
         unchecked: sim.checks().skipped_checks_note(),
         broken_rule: sim
             .checks()

@@ -7,7 +7,7 @@ use std::{
     io::{self, ErrorKind},
     mem,
     os::fd::AsRawFd,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, Once, PoisonError},
     task::{Context, Poll, Waker},
     time::Duration,
 };
@@ -82,6 +82,18 @@ pub(crate) fn queue_trace_event(site: u32, fields: &EncodedFields) {
     events::write(&mut state.events, site, fields);
 }
 
+/// Tells the test process of the first refused thread. The message is not queued, because the code
+/// under test may react by exiting or by blocking forever.
+pub(crate) fn report_refused_thread() {
+    static REPORTED: Once = Once::new();
+    REPORTED.call_once(|| {
+        if let Some(line) = &mut lock_state().line {
+            // If the test process is gone, this process exits at the end of its turn.
+            line.send(&Turn { is_thread_notice: true, ..Turn::default() }).ok();
+        }
+    });
+}
+
 /// Waits for the first message from the test process.
 pub(crate) fn receive_first_message() -> TurnRequest {
     receive_from_test_process(&mut lock_state())
@@ -95,6 +107,7 @@ pub(crate) fn end_turn_and_wait(wake: NextWakeup) -> TurnRequest {
         outside: mem::take(&mut state.actions),
         events: mem::take(&mut state.events).into(),
         wake,
+        is_thread_notice: false,
     };
     let Some(line) = &mut state.line else { std::process::exit(1) };
     if line.send(&turn).is_err() {

@@ -13,7 +13,6 @@ use messages::{
     Action, ApplyMessage, Event, NextWakeup, ProcessSetup, Role, TurnRequest,
     fork::{ForkedProcessResources, serve_forks},
 };
-use protocol::THREADS_FORBIDDEN_MESSAGE;
 use raft_storage::{
     apply::{ApplyMsg, ApplyReceiver},
     persister::Persister,
@@ -127,13 +126,7 @@ fn start_args(place: ProcessSetup) -> StartArgs {
 
 /// Reports a panic in any task to the test process, which decides how it affects the test.
 fn report_panic(info: &PanicHookInfo<'_>) {
-    let mut message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
-    // Recognise the messages of the standard library and tokio for a failed thread spawn.
-    if message.contains("spawn") && message.contains("thread") {
-        message += &format!(
-            "\n{THREADS_FORBIDDEN_MESSAGE} (ISOLATE=1); use tokio::spawn to start a task instead"
-        );
-    }
+    let message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
     let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
     outside::queue_action(Action::Panicked { message, file: file.to_owned(), line });
 }

@@ -134,6 +134,9 @@ pub struct Turn {
     pub events: Bytes,
     /// When the process must be woken next.
     pub wake: NextWakeup,
+    /// If true, this message only reports that the process has refused to start a thread, and the
+    /// real reply follows. A process sends such a notice at most once.
+    pub is_thread_notice: bool,
 }
 
 /// When a process must be woken next, if no event arrives earlier.

@@ -21,7 +21,7 @@ use nix::{
     unistd::Pid,
 };
 use protocol::Failure;
-use simulator::processes::CpuTimeChargeGuard;
+use simulator::processes::{self, CpuTimeChargeGuard};
 
 use crate::cpu_affinity;
 
@@ -77,6 +77,11 @@ impl ChildProcess {
 
     /// Waits until the process has done its work, and returns its reply.
     pub(crate) fn end_turn(&mut self) -> io::Result<Turn> {
+        let turn: Turn = self.line.receive()?;
+        if !turn.is_thread_notice {
+            return Ok(turn);
+        }
+        processes::record_refused_thread();
         self.line.receive()
     }
 

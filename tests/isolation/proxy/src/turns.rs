@@ -150,7 +150,7 @@ impl SharedProcessState {
     /// Waits for the process's reply, and performs the actions that it requests. Returns the result
     /// of a synchronous call such as `Start`, if the reply contains one.
     pub(crate) fn end_turn(self: &Arc<Self>, turn_state: &mut TurnState) -> Option<Action> {
-        let Ok(Turn { outside, events, wake }) = turn_state.spawned.as_mut()?.end_turn() else {
+        let Ok(Turn { outside, events, wake, .. }) = turn_state.spawned.as_mut()?.end_turn() else {
             Self::report_exit(turn_state);
             return None;
         };

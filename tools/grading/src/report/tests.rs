@@ -53,6 +53,8 @@ fn example_run(seed: u64, message: Option<&str>) -> RunGrade {
         strict: false,
         warning: None,
         isolated: false,
+        has_threads: false,
+        unsaved_state: None,
         failure,
         is_failed_for_time: false,
         possible_machine_fault: None,
