@@ -1,5 +1,7 @@
 # Grades a class on Kubernetes. Each pod of an indexed job grades a share of the submissions. The
 # volume contains `submissions` and `policy.toml`, and the image comes from docs/examples/container.
+# The sandbox needs nodes with Landlock and Linux 5.19 or later. On other nodes, `grade-all` refuses
+# to grade. If you trust the code, add --allow-missing-sandbox.
 # When the job is complete, merge the results:
 #   lab grade-all submissions --policy policy.toml --lab 2 --out grades/all --merge grades/0 --merge grades/1 …
 apiVersion: batch/v1

@@ -6,6 +6,9 @@
 #   sbatch grade.sbatch               # then, when all tasks have ended:
 #   labs/target/debug/lab grade-all submissions --policy policy.toml --lab 2 --out grades/all $(printf -- '--merge %s ' grades/[0-9]*)
 #
+# The sandbox needs nodes that allow user namespaces. On other nodes, `grade-all` refuses to grade,
+# and the task's log says what is missing. If you trust the code, add --allow-missing-sandbox.
+#
 # To repeat a task whose node failed, run `sbatch --array=3 grade.sbatch`. Existing grades are kept.
 #SBATCH --job-name=lab-grade
 #SBATCH --array=1-8

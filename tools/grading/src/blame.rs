@@ -60,6 +60,8 @@ pub(super) fn review_failure(
     } else if disk.was_full && planned.case.real_clock {
         "the temporary folder was full"
     } else if mode == RunMode::Isolated && failure.kind == FailureKind::Died {
+        // The test cannot tell who has ended a server's process.
+        run.may_have_been_killed = true;
         "a process of an isolated run ended unexpectedly"
     } else {
         return;

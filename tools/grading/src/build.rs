@@ -31,9 +31,10 @@ use super::{
     cargo_settings::{
         CargoSettings, NEUTRAL_WORKING_DIRECTORY, registry_env_vars, user_cargo_home,
     },
+    compiled_files::{CompiledFiles, DepInfoFiles, OwnSources},
     sandbox::{
-        Capabilities, ISOLATION_NOTE_PREFIX, Limits, PROGRAM_FOLDERS, SETUP_FAILURE_MESSAGE,
-        Sandbox, env_var_entry, inherited_env_vars, path_env_var, world_readable_folder,
+        Capabilities, Limits, PROGRAM_FOLDERS, SETUP_FAILURE_MESSAGE, Sandbox, env_var_entry,
+        inherited_env_vars, path_env_var, world_readable_folder,
     },
     scratch::{ScratchWorkspace, TARGET_FOLDER},
     text::{PartToKeep, shorten},
@@ -72,6 +73,8 @@ const LIMIT_SIGNAL_EXPLANATIONS: [(&str, &str); 4] = [
     ("SIGABRT", "the compiler ran out of memory; is there a huge `const` or an endless macro?"),
     ("SIGKILL", "the compiler was killed, most likely because memory ran out"),
 ];
+/// How Cargo and the C compiler report that a process of the build was ended by SIGKILL or SIGTERM.
+const KILL_MESSAGES: [&str; 4] = ["signal: 9,", "signal: 15,", "with signal 9", "with signal 15"];
 /// The environment variables passed on to a build.
 const INHERITED_ENV_VARS: [&str; 5] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "MALLOC_CONF", "TZ"];
 /// The settings of the profile `dev` that are passed on. A student's compiled crates can be reused
@@ -97,7 +100,9 @@ pub(super) enum BuildError {
     /// The submission does not compile. Contains the compiler's errors.
     Broken(String),
     /// The build failed in a way that either the submission or the machine may have caused.
-    Doubtful { errors: String, cause: &'static str },
+    Doubtful { errors: String, cause: &'static str, was_killed: bool },
+    /// The code uses this file, which is outside its own sources.
+    OutsideFile(String),
     /// The build exceeded its time limit, for whatever reason.
     TimedOut(Duration),
     /// The machine lacks something that every build needs, which is not the submission's fault.
@@ -185,6 +190,8 @@ pub(super) struct Builder<'a> {
     pub(super) has_further_crates: bool,
     /// The crates whose compilation the submission can break.
     pub(super) affected_crates: HashSet<String>,
+    /// The paths of the submission's files in the workspace.
+    pub(super) submitted: &'a HashSet<PathBuf>,
     /// The folder for the compiler's temporary files.
     pub(super) folder: PathBuf,
     /// The CPU time limit of each process, which stops a compiler that never finishes.
@@ -211,9 +218,13 @@ impl Builder<'_> {
         }
     }
 
-    /// Runs Cargo, and runs it again if it lacked crates that could then be fetched.
+    /// Runs Cargo, and runs it again if the compiler or the linker was killed, or if it lacked
+    /// crates that could then be fetched.
     async fn compile(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let built = self.run_cargo(programs).await?;
+        if matches!(built, Err(BuildError::Doubtful { was_killed: true, .. })) {
+            return self.run_cargo(programs).await;
+        }
         if !matches!(built, Err(BuildError::Lacking(BuildResource::Crates, _))) {
             return Ok(built);
         }
@@ -237,14 +248,17 @@ impl Builder<'_> {
         command.args(["--color=never", "--message-format=json"]);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command.kill_on_drop(true);
+        let before = DepInfoFiles::list(&self.scratch.target)?;
         // If this future is dropped, the build is killed.
         let (mut child, group) = family::start(&mut command)?;
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let (messages, errors_text, status) =
             tokio::join!(read_cargo_messages(stdout), read_stderr(stderr), child.wait());
         drop(group);
-        let messages = messages?;
-        let status = status?;
+        let (mut messages, status) = (messages?, status?);
+        if let Some(error) = self.check_compiled_files(&mut messages, &before)? {
+            return Ok(Err(error));
+        }
         if status.success() {
             return Ok(Ok(built_executable_paths(&messages)));
         }
@@ -256,6 +270,28 @@ impl Builder<'_> {
         );
         let hidden = if may_lack_tool { self.describe_hidden_tool().await? } else { None };
         Ok(Err(hidden.map_or(error, BuildError::Machine)))
+    }
+
+    /// Returns an error unless the labs' crates have used only their own sources. Removes the text
+    /// of any other file from Cargo's `messages`.
+    fn check_compiled_files(
+        &self,
+        messages: &mut [Value],
+        before: &DepInfoFiles,
+    ) -> io::Result<Option<BuildError>> {
+        if self.builds_tests_without_submission() {
+            return Ok(None);
+        }
+        let (target, workspace) = (&self.scratch.target, self.workspace);
+        let sources = OwnSources { workspace, submitted: self.submitted };
+        Ok(match sources.check(messages, before, &DepInfoFiles::list(target)?)? {
+            CompiledFiles::Own => None,
+            CompiledFiles::Outside(path) => Some(BuildError::OutsideFile(path)),
+            CompiledFiles::Unknown(name) => Some(BuildError::Machine(format!(
+                "the cache lacks the compiler's list of the source files of {name}\nfix: rm -r {}",
+                quote_path(target)
+            ))),
+        })
     }
 
     /// Returns whether this builds the tests without the submission's code.
@@ -324,17 +360,11 @@ impl Builder<'_> {
             .with_limits(self.limits())
     }
 
-    /// Returns a note for staff if the Landlock sandbox works for the test runs, but must be turned
-    /// off for the build, and no private root hides the files instead.
-    pub(super) fn missing_landlock_note(&self) -> io::Result<Option<String>> {
-        let is_dropped = !self.capabilities.private_root
-            && self.sandbox(&self.find_toolchain_folder()?).disable_landlock_if_broken()?;
-        Ok(is_dropped.then(|| {
-            format!(
-                "{ISOLATION_NOTE_PREFIX}Landlock does not work on the file system of the build, so a submission can read your files \
-                 while it is compiled. Keep the cache (--cache) and Rust on a local disk"
-            )
-        }))
+    /// Returns whether Landlock works for the test runs, but must be turned off for the build, and
+    /// no private root hides the files instead.
+    pub(super) fn loses_landlock(&self) -> io::Result<bool> {
+        Ok(!self.capabilities.private_root
+            && self.sandbox(&self.find_toolchain_folder()?).disable_landlock_if_broken()?)
     }
 
     fn limits(&self) -> Limits {
@@ -445,14 +475,20 @@ fn judge_failed_build(
         other => return other,
     };
     let (all, general) = (compiler_errors(messages.iter()), errors_without_source_line(messages));
-    if let Some(shortage) = describe_shortage_in_output(&format!("{general}{stderr}"), false) {
+    let output_of_tools = format!("{general}{stderr}");
+    let was_killed = KILL_MESSAGES.iter().any(|text| output_of_tools.contains(text));
+    if let Some(shortage) = describe_shortage_in_output(&output_of_tools, false) {
         BuildError::Machine(shortage)
     } else if let Some(line) = failure_of_our_code(messages, stderr, affected) {
         BuildError::Lacking(BuildResource::Toolchain, line)
     } else if all == general {
-        BuildError::Doubtful { errors, cause: "no error points to a line of the code" }
+        BuildError::Doubtful { errors, cause: "no error points to a line of the code", was_killed }
     } else if MachineResource::from_error_message(&all).is_some() {
-        BuildError::Doubtful { errors, cause: "the compiler reported a lack of resources" }
+        BuildError::Doubtful {
+            errors,
+            cause: "the compiler reported a lack of resources",
+            was_killed,
+        }
     } else {
         BuildError::Broken(errors)
     }
@@ -648,10 +684,16 @@ mod tests {
         };
         assert!(matches!(judge(9, &[], ""), BuildError::Machine(_)));
         let killed = "error: could not compile `raft`\nCaused by: `rustc` (signal: 9, SIGKILL)";
-        assert!(matches!(judge(101 << 8, &[], killed), BuildError::Doubtful { .. }));
+        assert!(matches!(
+            judge(101 << 8, &[], killed),
+            BuildError::Doubtful { was_killed: true, .. }
+        ));
         let error = |text| serde_json::json!({ "message": { "level": "error", "rendered": text, "spans": [{}] } });
         let unread = error("error: couldn't read `log.rs`: Too many open files (os error 24)");
-        assert!(matches!(judge(101 << 8, &[unread], ""), BuildError::Doubtful { .. }));
+        assert!(matches!(
+            judge(101 << 8, &[unread], ""),
+            BuildError::Doubtful { was_killed: false, .. }
+        ));
         assert!(matches!(judge(101 << 8, &[error("error[E0308]")], ""), BuildError::Broken(_)));
     }
 

@@ -2,7 +2,7 @@
 
 use std::{
     cell::{Cell, RefCell},
-    collections::VecDeque,
+    collections::{HashSet, VecDeque},
     fs, io,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
@@ -54,6 +54,10 @@ pub(super) struct Grader {
     pub(super) cache: PathBuf,
     /// The files to build: our workspace, with the student's files in place of our solution.
     pub(super) files: Files,
+    /// The paths of the student's files among them.
+    pub(super) submitted: HashSet<PathBuf>,
+    /// Whether grading must stop unless the sandbox protects this machine from the code.
+    pub(super) requires_sandbox: bool,
     /// Whether the policy has added crates to the manifests in `files`.
     pub(super) has_further_crates: bool,
     /// The possible explanations if the submission does not compile.
@@ -114,6 +118,8 @@ impl Grader {
             capabilities,
             cache,
             files,
+            submitted: HashSet::new(),
+            requires_sandbox: true,
             has_further_crates: false,
             build_risks: Vec::new(),
             replaced_labs: Vec::new(),
@@ -137,6 +143,11 @@ impl Grader {
     /// Builds the submission, runs all tests, and records the results on the sheet.
     pub(super) async fn grade(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
         sheet.borrow_mut().grade.notes.extend(self.capabilities.missing_isolation_notes());
+        if let Some(problem) = self.capabilities.describe_missing_sandbox()
+            && self.requires_sandbox
+        {
+            return sheet.borrow_mut().abort_grading(&problem);
+        }
         strays::adopt_orphans()?;
         let tests = sheet.borrow().planned_tests().to_vec();
         if let Err(problem) = self.try_to_start_runs(&tests).await {
@@ -252,9 +263,11 @@ impl Grader {
         self.slots.borrow_mut().push(slot);
     }
 
-    /// Creates a temporary folder for one run.
+    /// Creates a temporary folder for one run. It is private, because a run may write its hidden
+    /// seed there.
     pub(super) fn create_run_folder(&self) -> io::Result<TempDir> {
-        tempfile::Builder::new().prefix("run-").tempdir_in(self.folder.path())
+        let private = fs::Permissions::from_mode(0o700);
+        tempfile::Builder::new().prefix("run-").permissions(private).tempdir_in(self.folder.path())
     }
 
     pub(super) fn kill_leftover_processes(&self) {
@@ -317,9 +330,24 @@ impl Grader {
         run
     }
 
-    /// Performs one run in a new temporary folder. `faults` is the maximum number of faults per
-    /// schedule, and applies only if the test is a search of schedules.
+    /// Performs one run, and repeats it once if it may have been killed from outside. Code that
+    /// kills itself fails again. `faults` is the maximum number of faults per schedule, and applies
+    /// only if the test is a search of schedules.
     async fn run_with_fault_limit(
+        &self,
+        faults: usize,
+        planned: &PlannedTest,
+        seed: Seed,
+        slot: usize,
+        mode: RunMode,
+    ) -> RunGrade {
+        let attempt = || self.attempt_run(faults, planned, seed, slot, mode);
+        let first = attempt().await;
+        if first.may_have_been_killed { attempt().await } else { first }
+    }
+
+    /// Performs one run in a new temporary folder.
+    async fn attempt_run(
         &self,
         faults: usize,
         planned: &PlannedTest,
@@ -350,6 +378,7 @@ impl Grader {
                 let disk = blame::delete_run_folder(own);
                 let mut run = to_run_grade(ended.record, seed.hidden, &printed);
                 run.possible_machine_fault = ended.possible_machine_fault;
+                run.may_have_been_killed = ended.may_have_been_killed;
                 let program = self.submission_programs_folder().join(suite_name(planned));
                 blame::review_failure(&mut run, planned, mode, &program, &disk);
                 run

@@ -271,6 +271,8 @@ impl<'a> Invocation<'a> {
         (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.time_limit());
         grader.is_only_attempt =
             self.policy.total.is_some() && (!options.tied || self.policy.fails_out_of_time);
+        grader.submitted = theirs.keys().cloned().collect();
+        grader.requires_sandbox = !options.allow_missing_sandbox && !self.is_own_code();
         grader.replaced_labs.clone_from(&submission.replaced_labs);
         grader
             .settings_folder
@@ -294,6 +296,14 @@ impl<'a> Invocation<'a> {
             grade.notes.extend(places.map(|place| format!("{place}, {consequence}")));
         }
         Ok(grader)
+    }
+
+    /// Returns whether the code comes from the workspace whose tests grade it, so that the user
+    /// trusts it already.
+    fn is_own_code(&self) -> bool {
+        let is_workspace = |folder: PathBuf| self.upload.dir.canonicalize().ok() == Some(folder);
+        self.options.student_workspace.is_some()
+            || self.workspace.canonicalize().is_ok_and(is_workspace)
     }
 
     /// Prints the points and any problems with the grading, and returns the exit code.
@@ -328,7 +338,8 @@ impl<'a> Invocation<'a> {
         };
         print_line(&format!("{score}; reports: {}", self.out.display()))?;
         if let Some((lost, fault)) = grade.ungraded_points_and_reason() {
-            let why = fault.lines().collect::<Vec<_>>().join("; ");
+            // `lab grade-all` keeps this line in a log that every user may read.
+            let why = report::hide_seeds_in_text(grade, fault).replace('\n', "; ");
             print_note(&format!("ungraded: tests worth {lost} points must be run again: {why}"));
             return Ok(HARNESS_FAULT);
         }

@@ -79,11 +79,7 @@ impl Isolation {
         pristine: &Files,
         setting: IsolationSetting,
     ) -> io::Result<Self> {
-        Ok(Self {
-            files: test_workspace_files(workspace, pristine)?,
-            setting,
-            global_state: None,
-        })
+        Ok(Self { files: test_workspace_files(workspace, pristine)?, setting, global_state: None })
     }
 
     /// Returns whether an isolated run must be replaced with a run in one process, because it may

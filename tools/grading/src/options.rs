@@ -22,8 +22,8 @@ Exit codes:
   0    the reports were written, whatever the score, even if the submission does not compile
   1    the reports were written, and the score is below --fail-under
   2    usage error: an invalid policy, a missing folder, or an --out that cannot be written
-  5    the test framework or the machine failed. The affected tests are ungraded, which is
-       different from zero points, so grade again
+  5    the test framework or the machine failed, or the machine has no sandbox. The affected tests
+       are ungraded, which is different from zero points, so grade again
   130  interrupted by Ctrl-C (143 for SIGTERM). The reports show the remaining tests as \"not run\"";
 
 /// `lab grade`.
@@ -64,6 +64,9 @@ pub struct Options {
         overrides_with = "isolate"
     )]
     pub(super) isolate: IsolationSetting,
+    /// Grade a submission even if this machine cannot protect itself from the code
+    #[arg(long)]
+    pub(super) allow_missing_sandbox: bool,
     /// Also write fingerprint.json, with the SHA-256 hash of each graded file
     #[arg(long)]
     pub(super) fingerprint: bool,

@@ -13,6 +13,7 @@ use super::{
     grader::Grader,
     isolation,
     result::BuildOutcome,
+    sandbox::{ISOLATION_NOTE_PREFIX, describe_refusal},
     score_sheet::ScoreSheet,
     scratch::{ScratchWorkspace, parse_toml_file},
     submission::{Files, blame_replaced_labs, explain_failed_build, explain_replaced_labs},
@@ -21,6 +22,11 @@ use super::{
 /// The wall time limit of a build that has no outside deadline. The first build on a machine
 /// compiles all of the tests' dependencies, and later builds may have to wait for a CPU.
 const LONG_BUILD_LIMIT: Duration = Duration::from_secs(3600);
+/// The protection that is missing if [`Builder::loses_landlock`], and how to get it.
+const UNCONFINED_BUILD: (&str, &str) = (
+    "Landlock does not work on the file system of the build, so the compiler can open your files",
+    "keep the cache (--cache) and Rust on a local disk",
+);
 
 impl Grader {
     /// Builds the submission and the tests. Returns true if the build succeeded, so that tests can
@@ -52,6 +58,13 @@ impl Grader {
             self.capabilities.private_root,
         )?;
         let builder = self.builder(&scratch, &settings, &scratch.workspace);
+        if builder.loses_landlock()? {
+            let ((missing, fix), mut sheet) = (UNCONFINED_BUILD, sheet.borrow_mut());
+            sheet.grade.notes.push(format!("{ISOLATION_NOTE_PREFIX}{missing}; {fix}"));
+            if self.requires_sandbox {
+                return sheet.abort_grading(&describe_refusal(missing, fix)).map(|()| false);
+            }
+        }
         if self.has_further_crates
             && let Some(problem) = builder.lock_further_crates().await?
         {
@@ -69,7 +82,6 @@ impl Grader {
         if self.isolation.is_some() {
             wanted.extend(isolation::server_host_programs(&self.labs));
         }
-        sheet.borrow_mut().grade.notes.extend(builder.missing_landlock_note()?);
         sheet.borrow_mut().grade.notes.extend(exposed_configuration_note(&user_cargo_home()));
         let mut built = builder.build(&wanted, &self.submission_programs_folder()).await?;
         if built.is_ok() {
@@ -100,9 +112,17 @@ impl Grader {
     ) -> io::Result<()> {
         match error {
             BuildError::Broken(errors) => self.record_compile_errors(&errors, sheet),
-            BuildError::Doubtful { errors, cause } => {
+            BuildError::Doubtful { errors, cause, .. } => {
                 sheet.add_possible_machine_fault("the build failed", cause);
                 self.record_compile_errors(&errors, sheet)
+            }
+            BuildError::OutsideFile(path) => {
+                sheet.grade.build = BuildOutcome::Refused(format!(
+                    "the code compiles the file {path}, which is outside its own sources; \
+                     `include!`, `include_str!` and `#[path]` may name only the files that are \
+                     handed in"
+                ));
+                sheet.finish()
             }
             BuildError::Lacking(need, output) => {
                 sheet.abort_grading(&need.describe_shortage(&output, &self.cache))
@@ -182,6 +202,7 @@ impl Grader {
             settings,
             has_further_crates: self.has_further_crates,
             affected_crates,
+            submitted: &self.submitted,
             folder,
             cpu_time,
             wall,

@@ -193,6 +193,9 @@ pub(super) struct RunGrade {
     /// A cause of the failure for which either the machine or the submission may be to blame.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) possible_machine_fault: Option<String>,
+    /// Whether the failure may have been caused by a kill from outside.
+    #[serde(skip)]
+    pub(super) may_have_been_killed: bool,
     /// The titles and statistics of the sections that passed.
     pub(super) sections: Vec<Section>,
     /// The duration of the run in seconds, on the test's own clock, which may be virtual.

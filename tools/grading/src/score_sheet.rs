@@ -363,6 +363,7 @@ pub(super) fn to_run_grade(record: RunRecord, hidden: bool, output: &str) -> Run
         failure: failure.map(truncate_failure),
         is_failed_for_time: false,
         possible_machine_fault: None,
+        may_have_been_killed: false,
         sections,
         seconds,
         wall_seconds,

@@ -47,6 +47,9 @@ pub struct FinishedRun {
     /// A cause of the run's failure for which either the machine or the code may be to blame, such
     /// as a SIGKILL.
     pub possible_machine_fault: Option<String>,
+    /// Whether the run has failed after one of its processes was, or may have been, killed from
+    /// outside.
+    pub may_have_been_killed: bool,
     /// Whether the run has failed because the suite has no such test.
     pub is_test_unknown: bool,
 }
@@ -100,6 +103,7 @@ pub async fn run_with_notices(
                 record: start_failure_record(spec, &error),
                 output: Output::default(),
                 possible_machine_fault: None,
+                may_have_been_killed: false,
                 is_test_unknown: false,
             };
         }
@@ -114,6 +118,8 @@ pub async fn run_with_notices(
     let is_test_unknown = inbox.is_test_unknown(&exit);
     let mut record = final_run_record(spec, inbox, &exit, printed, started.elapsed());
     let seen = Circumstances { spec, exit: &exit, printed, pauses: clock.pauses, had_oom_kill };
+    let may_have_been_killed =
+        record.failure.as_ref().is_some_and(|failure| seen.describe_kill(failure).is_some());
     let mut possible_machine_fault = None;
     if let Some(failure) = &mut record.failure
         && !failure.kind.is_framework_or_machine_fault()
@@ -123,7 +129,8 @@ pub async fn run_with_notices(
             None => possible_machine_fault = seen.possible_machine_fault(failure),
         }
     }
-    FinishedRun { record: with_real_paths(record), output, possible_machine_fault, is_test_unknown }
+    let record = with_real_paths(record);
+    FinishedRun { record, output, possible_machine_fault, may_have_been_killed, is_test_unknown }
 }
 
 /// The child process of a run, with its socket, its pipes and everything received from it so far.

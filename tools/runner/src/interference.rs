@@ -50,26 +50,30 @@ impl Circumstances<'_> {
         })
     }
 
-    /// Describes a cause of the failure for which either the machine or the code may be to blame.
-    pub(crate) fn possible_machine_fault(&self, failure: &Failure) -> Option<String> {
-        let signal = match self.exit {
-            ProcessExit::Ended(Ok(status)) => status.signal().and_then(|it| it.try_into().ok()),
-            _ => None,
-        };
-        // Only the limits of the run itself send these signals.
-        if matches!(signal, Some(Signal::SIGXCPU | Signal::SIGXFSZ)) {
+    /// Describes the kill from outside that may have caused the failure.
+    pub(crate) fn describe_kill(&self, failure: &Failure) -> Option<String> {
+        if self.has_reached_own_limit() {
             return None;
+        }
+        let is_seed_enough = !self.depends_on_real_time() && failure.kind != FailureKind::Died;
+        if self.had_oom_kill && !is_seed_enough {
+            return Some("the machine ran out of memory during the run".to_owned());
         }
         // A test that starts processes of its own can only quote their exit status.
         let is_quoted = |signal: Signal| {
             failure.message.contains(&ExitStatus::from_raw(signal as i32).to_string())
         };
-        let killer = OUTSIDE_SIGNALS.into_iter().find(|&it| signal == Some(it) || is_quoted(it));
-        let is_seed_enough = !self.depends_on_real_time() && failure.kind != FailureKind::Died;
-        if self.had_oom_kill && !is_seed_enough {
-            Some("the machine ran out of memory during the run".to_owned())
-        } else if let Some(signal) = killer {
-            Some(format!("a process of the run was killed by {signal}"))
+        let mut signals = OUTSIDE_SIGNALS.into_iter();
+        let killer = signals.find(|&it| self.signal() == Some(it) || is_quoted(it))?;
+        Some(format!("a process of the run was killed by {killer}"))
+    }
+
+    /// Describes a cause of the failure for which either the machine or the code may be to blame.
+    pub(crate) fn possible_machine_fault(&self, failure: &Failure) -> Option<String> {
+        if self.has_reached_own_limit() {
+            None
+        } else if let Some(kill) = self.describe_kill(failure) {
+            Some(kill)
         } else if matches!(self.exit, ProcessExit::Killed) {
             Some("the run's whole process stopped responding".to_owned())
         } else if self.depends_on_real_time() && !self.pauses.total.is_zero() {
@@ -84,6 +88,17 @@ impl Circumstances<'_> {
             (lack != MachineResource::Memory || refuses_to_overcommit_memory())
                 .then(|| format!("the run reported a lack of {}", lack.name()))
         }
+    }
+
+    /// Returns the signal that has ended the run's process, if one has.
+    fn signal(&self) -> Option<Signal> {
+        let ProcessExit::Ended(Ok(status)) = self.exit else { return None };
+        status.signal()?.try_into().ok()
+    }
+
+    /// Returns whether the run was ended by a signal that only its own limits send.
+    fn has_reached_own_limit(&self) -> bool {
+        matches!(self.signal(), Some(Signal::SIGXCPU | Signal::SIGXFSZ))
     }
 
     /// Returns whether the run has time limits that a pause uses up. A search of schedules has such

@@ -2,7 +2,9 @@
 
 use protocol::{Failure, FailureKind, RunMessage, RunRecord, RunSpec, THREADS_FORBIDDEN_MESSAGE};
 
-use crate::{blocking, context::Sim, processes, recorder::Recorder, system::dying, wire::RunOutput};
+use crate::{
+    blocking, context::Sim, processes, recorder::Recorder, system::dying, wire::RunOutput,
+};
 
 /// Sends this run's record, which is its last message. Both the test's thread and the watchdog
 /// thread may call this. The first caller sends the record and the other waits until it is sent,

@@ -1,7 +1,7 @@
-//! Replaces the calls by which a runtime goes to sleep and by which a thread is started.
+//! Replaces the call by which a runtime goes to sleep.
 //!
-//! They are C library functions, which a program overrides by defining them. The crate
-//! `simulator` replaces the clock and the source of random numbers in the same way.
+//! It is a C library function, which a program overrides by defining it. The crate `simulator`
+//! replaces the clock and the source of random numbers in the same way.
 
 #![allow(unsafe_code, reason = "defining a C symbol requires unsafe code")]
 
@@ -25,17 +25,4 @@ pub unsafe extern "C" fn epoll_wait(_: c_int, _: *mut c_void, _: c_int, timeout:
         outside::end_idle_turn(u32::try_from(timeout).ok());
     }
     0
-}
-
-/// Overrides `pthread_create(3)`. The sandbox would refuse the thread too, but the test process
-/// would not learn of it. The unit tests of this crate keep the C library's function.
-#[cfg_attr(not(test), unsafe(no_mangle))]
-pub extern "C" fn pthread_create(
-    _: *mut c_void,
-    _: *const c_void,
-    _: *const c_void,
-    _: *mut c_void,
-) -> c_int {
-    outside::report_refused_thread();
-    libc::EPERM
 }

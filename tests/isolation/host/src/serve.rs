@@ -56,6 +56,8 @@ pub fn run(start: Constructors) -> ExitCode {
         // Build the runtime after the first message has arrived, so that its clock starts at the
         // test's current time.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        // The sandbox would refuse threads too, but the test process would not learn of it.
+        simulator::refuse_threads(outside::report_refused_thread);
         seal::enter_sandbox()?;
         Ok((runtime, first))
     });

@@ -147,6 +147,7 @@ fn spawn_lab_grade(
         .arg("--out")
         .arg(&submission.out);
     call.arg("--cache").arg(slot).arg("--tied").args(&batch.arguments);
+    call.args(batch.allow_missing_sandbox.then_some("--allow-missing-sandbox"));
     call.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log);
     // Use a new process group, so that Ctrl-C on the terminal reaches only this process.
     call.process_group(0).kill_on_drop(true).spawn()

@@ -54,7 +54,7 @@ Exit codes:
   1    some submissions could not be graded; the summary says why
   2    usage error: a missing or empty folder, an invalid shard, or an OUT that is inside
        SUBMISSIONS, is in use, or has files that would be overwritten
-  5    the test framework failed, for example because OUT cannot be written
+  5    the test framework failed, OUT cannot be written, or the machine has no sandbox
   130  interrupted by Ctrl-C (128 + the number of any other signal); run the command again";
 
 /// The options of `lab grade-all`.
@@ -89,6 +89,9 @@ pub struct Options {
     /// Which runs give each server its own process, as for `lab grade`
     #[arg(long, value_enum, ignore_case = true, value_name = "RUNS")]
     pub(super) isolate: Option<IsolationSetting>,
+    /// Grade even if this machine cannot protect itself from the code
+    #[arg(long)]
+    pub(super) allow_missing_sandbox: bool,
     /// A local folder for reusable build artifacts, which shards may share [default: in OUT]
     #[arg(long, value_name = "DIR")]
     pub(super) cache: Option<PathBuf>,
@@ -167,6 +170,8 @@ pub(super) struct Batch {
     pub(super) jobs: usize,
     /// Arguments that every `lab grade` gets.
     pub(super) arguments: Vec<String>,
+    /// Whether to grade without a sandbox. This does not affect the points.
+    pub(super) allow_missing_sandbox: bool,
     /// The text of the policy and the hidden seeds. Empty if there are none.
     pub(super) rules: Vec<u8>,
     has_hidden_seeds: bool,
@@ -235,6 +240,7 @@ impl Batch {
             out,
             jobs,
             arguments,
+            allow_missing_sandbox: options.allow_missing_sandbox,
             rules,
             has_hidden_seeds,
             late_percent,

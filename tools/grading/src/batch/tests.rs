@@ -106,6 +106,7 @@ impl Fixture {
             shard: shard.parse().expect("a shard"),
             merge: Vec::new(),
             isolate: None,
+            allow_missing_sandbox: true,
             cache: None,
         }
     }

@@ -31,6 +31,7 @@ mod table;
 pub(super) mod tests;
 
 pub(super) use describe::{replay_command, verdict_line};
+pub(super) use redact::hide_seeds_in_text;
 
 use std::{
     fs, io,
@@ -75,7 +76,9 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     write_page(grade, page::PageOwner::Submitter, out)?;
     // Write this file last, so that the other reports are complete if it says that grading
     // finished.
-    replace(&out.join(GRADE_JSON), &to_indented_json(grade))
+    let has_secrets = grade.runs().any(|run| run.hidden);
+    let write = if has_secrets { crate::files::replace_with_private_file } else { replace };
+    write(&out.join(GRADE_JSON), &to_indented_json(grade))
 }
 
 /// Writes the page of a submission.

@@ -21,7 +21,7 @@ const ALWAYS_REDACTED_SEED_MIN: u64 = 1000;
 /// Returns a copy without hidden seeds, escape sequences and control characters, so that report
 /// writers need not handle them.
 pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
-    let hidden = grade.runs().filter(|run| run.hidden).map(|run| run.seed).collect();
+    let hidden = hidden_seeds(grade);
     let clean = |text: &str| redact_seeds_in_text(&text::strip_control_characters(text), &hidden);
     let mut shown = grade.clone();
     shown.submission = clean(&grade.submission);
@@ -50,6 +50,15 @@ pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
         test.cause.iter_mut().chain(&mut test.diagnosis).for_each(|line| *line = clean(line));
     }
     shown
+}
+
+/// Returns `text` without the hidden seeds of this grade.
+pub(crate) fn hide_seeds_in_text(grade: &Grade, text: &str) -> String {
+    redact_seeds_in_text(text, &hidden_seeds(grade))
+}
+
+fn hidden_seeds(grade: &Grade) -> HashSet<u64> {
+    grade.runs().filter(|run| run.hidden).map(|run| run.seed).collect()
 }
 
 fn redact_run(run: &mut RunGrade, clean: &impl Fn(&str) -> String) {

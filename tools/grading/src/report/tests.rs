@@ -58,6 +58,7 @@ fn example_run(seed: u64, message: Option<&str>) -> RunGrade {
         failure,
         is_failed_for_time: false,
         possible_machine_fault: None,
+        may_have_been_killed: false,
         sections,
         seconds: 3.5,
         wall_seconds: 0.25,

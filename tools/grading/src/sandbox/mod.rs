@@ -11,10 +11,11 @@
 //! | closing descriptors | files and sockets that the grader inherited | everybody |
 //! | namespaces ([`helper`]) | leftover processes, signals, network | most hosts, few containers |
 //! | a private root (`private_root`) | which files and sockets exist | the same, from Linux 5.12 |
-//! | Landlock ([`landlock`]) | access to other files, network, signals | Linux 5.13, fully 7.1 |
+//! | Landlock ([`landlock`]) | access to other files, network, signals | Linux 5.19, fully 7.1 |
 //! | a separate UID | the same, by file permissions; the number of processes | root |
 //!
-//! [`probe`] finds out which mechanisms work. The report lists the mechanisms that do not.
+//! [`probe`] finds out which mechanisms work. The report lists the mechanisms that do not, and
+//! other people's code is refused if too few remain.
 //!
 //! On a machine that supports all mechanisms, each has tests in `tools/staff/tests/grade` that fail
 //! without it:
@@ -47,7 +48,7 @@ use tokio::process::Command;
 
 pub(crate) use helper::main;
 pub(super) use limits::Limits;
-pub(super) use probe::Capabilities;
+pub(super) use probe::{Capabilities, describe_refusal};
 pub(super) use users::ReservedUids;
 
 /// The hidden argument with which `lab-staff` or `lab-hand-in` starts itself as the sandbox helper.
@@ -149,6 +150,13 @@ impl Sandbox {
         command.env_clear().envs(environment.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }
+}
+
+/// Fails with a fix if this machine has too little of a sandbox to grade other people's code.
+pub(super) fn require_sandbox() -> io::Result<()> {
+    let folder = tempfile::tempdir()?;
+    let missing = Capabilities::probe(folder.path(), None)?.describe_missing_sandbox();
+    missing.map_or(Ok(()), |problem| Err(io::Error::other(problem)))
 }
 
 /// Returns a path to the running executable that works even if its file has been replaced.

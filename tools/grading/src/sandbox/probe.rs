@@ -21,10 +21,16 @@ pub(super) const ACCESS_DENIED_OUTPUT: &str = "locked out";
 
 /// The file that contains 1 if AppArmor denies namespaces to ordinary users, as on Ubuntu 24.04.
 const APPARMOR_SETTING_FILE: &str = "proc/sys/kernel/apparmor_restrict_unprivileged_userns";
+/// How to lift that restriction.
+const APPARMOR_ADVICE: &str = "AppArmor denies namespaces to ordinary users; to allow them, run \
+    `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`";
 /// The paths that Docker, Podman, systemd and Kubernetes create in a container.
 const CONTAINER_MARKERS: [&str; 4] =
     [".dockerenv", "run/.containerenv", "run/systemd/container", "var/run/secrets/kubernetes.io"];
 
+/// The first Landlock ABI that we use, which is that of Linux 5.19. The one before it forbids all
+/// renames between folders, which the compiler needs.
+const LANDLOCK_ABI_MIN: u32 = 2;
 /// The first Landlock ABI that restricts all of truncation, TCP, signals and abstract sockets.
 const LANDLOCK_ABI_WITH_SIGNALS: u32 = 6;
 /// The first Landlock ABI that restricts Unix sockets that have a path.
@@ -88,7 +94,7 @@ impl Capabilities {
             namespaces,
             is_namespace_counted,
             private_root,
-            landlock_abi: landlock.and_then(|abi| abi.parse().ok()).unwrap_or(0),
+            landlock_abi: landlock.as_deref().map_or(0, usable_landlock_abi),
             users,
         })
     }
@@ -104,6 +110,43 @@ impl Capabilities {
     /// Returns whether a run can leave processes behind, which must then be found and killed.
     pub(crate) fn can_leave_orphaned_processes(&self) -> bool {
         !self.namespaces
+    }
+
+    /// Returns what is missing and how to get it, if too few mechanisms work here to grade other
+    /// people's code.
+    pub(crate) fn describe_missing_sandbox(&self) -> Option<String> {
+        let (missing, fix) = self.missing_protection()?;
+        Some(if !cfg!(target_os = "linux") {
+            describe_refusal(
+                "the sandbox needs Linux",
+                "grade on Linux, for example in a virtual machine",
+            )
+        } else if !self.namespaces && is_restricted_by_apparmor(Path::new("/"), geteuid().is_root())
+        {
+            describe_refusal(missing, APPARMOR_ADVICE)
+        } else {
+            describe_refusal(missing, fix)
+        })
+    }
+
+    /// Returns the essential protection that this machine lacks, and how to get it on Linux.
+    fn missing_protection(&self) -> Option<(&'static str, &'static str)> {
+        if self.landlock_abi == 0 && !self.private_root {
+            Some((
+                "neither Landlock nor namespaces with a private root hide this machine's files",
+                "grade outside a container on Linux 5.12 or later, as root or with user \
+                 namespaces, or as root in a container on Linux 5.19 or later with Landlock \
+                 enabled and TMPDIR on a local disk",
+            ))
+        } else if !self.namespaces && !self.users {
+            Some((
+                "there are no namespaces, and runs cannot have their own UID, so they could \
+                 reach this user's sockets and change the permissions of this user's files",
+                "allow user namespaces, or grade as root with the right to change UIDs",
+            ))
+        } else {
+            None
+        }
     }
 
     /// Returns notes for the report about the sandbox mechanisms that this machine lacks.
@@ -124,7 +167,8 @@ impl Capabilities {
                     ", and can kill the grading user's processes, including this grader"
                 }
             };
-            let fix = apparmor_advice(Path::new("/"), geteuid().is_root());
+            let is_restricted = is_restricted_by_apparmor(Path::new("/"), geteuid().is_root());
+            let fix = if is_restricted { format!(". {APPARMOR_ADVICE}") } else { String::new() };
             gap(&format!(
                 "no namespaces here: {files}; runs can use the network{more}; runs can see each \
                  other's processes, and a process that leaves its process group is killed only \
@@ -154,7 +198,7 @@ impl Capabilities {
             }
             (false, true) => {
                 "runs can read and change all files that are open to every user, which may \
-                 include the hidden seeds, and a build can read all files"
+                 include the hidden seeds"
             }
             (false, false) => {
                 "runs can read and change all of the grading user's files, and a run can change \
@@ -196,19 +240,28 @@ impl Sandbox {
     }
 }
 
-/// Returns the sentence to add to the note about missing namespaces, which may be empty.
+/// Returns the Landlock ABI that the probe has printed, or 0 if grading cannot use it.
+fn usable_landlock_abi(printed: &str) -> u32 {
+    printed.parse().ok().filter(|&abi| abi >= LANDLOCK_ABI_MIN).unwrap_or(0)
+}
+
+/// Returns the message with which grading stops if the sandbox is `missing` something.
+pub(crate) fn describe_refusal(missing: &str, fix: &str) -> String {
+    format!(
+        "other people's code is not graded without a sandbox: {missing}\n\
+         fix: {fix}. If you trust the code or will discard this machine, add \
+         --allow-missing-sandbox (with make, ARGS=--allow-missing-sandbox)"
+    )
+}
+
+/// Returns whether AppArmor is what denies namespaces to this user.
 ///
 /// AppArmor's setting does not apply to root. A container shows the setting of its host, but denies
 /// namespaces itself, so changing the setting would only weaken the host.
-fn apparmor_advice(root_folder: &Path, is_root_user: bool) -> &'static str {
+fn is_restricted_by_apparmor(root_folder: &Path, is_root_user: bool) -> bool {
     let in_container = CONTAINER_MARKERS.iter().any(|path| root_folder.join(path).exists());
     let setting = fs::read_to_string(root_folder.join(APPARMOR_SETTING_FILE));
-    if !is_root_user && !in_container && setting.is_ok_and(|text| text.trim() == "1") {
-        ". AppArmor denies namespaces to ordinary users; to allow them, run \
-         `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`"
-    } else {
-        ""
-    }
+    !is_root_user && !in_container && setting.is_ok_and(|text| text.trim() == "1")
 }
 
 /// Returns whether a process in this sandbox is denied access to a path that it should be able to
@@ -258,12 +311,38 @@ mod tests {
         let write = |path, text| fs::write(root.join(path), text).expect("a file can be written");
         fs::create_dir_all(root.join("proc/sys/kernel")).expect("a folder can be made");
         write(APPARMOR_SETTING_FILE, "0\n");
-        assert_eq!(apparmor_advice(root, false), "");
+        assert!(!is_restricted_by_apparmor(root, false));
         write(APPARMOR_SETTING_FILE, "1\n");
-        assert_ne!(apparmor_advice(root, false), "");
-        assert_eq!(apparmor_advice(root, true), "");
+        assert!(is_restricted_by_apparmor(root, false));
+        assert!(!is_restricted_by_apparmor(root, true));
         write(".dockerenv", "");
-        assert_eq!(apparmor_advice(root, false), "");
+        assert!(!is_restricted_by_apparmor(root, false));
+    }
+
+    #[test]
+    fn a_sandbox_must_hide_files_and_separate_runs_from_the_user() {
+        for (landlock_abi, namespaces, private_root, users, is_enough) in [
+            (0, true, true, false, true),
+            (2, true, false, false, true),
+            (2, false, false, true, true),
+            (9, false, false, false, false),
+            (0, true, false, true, false),
+            (0, false, false, true, false),
+        ] {
+            let machine = Capabilities {
+                namespaces,
+                private_root,
+                landlock_abi,
+                users,
+                ..Default::default()
+            };
+            assert_eq!(machine.describe_missing_sandbox().is_none(), is_enough, "{machine:?}");
+        }
+    }
+
+    #[test]
+    fn a_landlock_that_forbids_the_renames_of_the_compiler_is_not_used() {
+        assert_eq!(["1", "2", ACCESS_DENIED_OUTPUT].map(usable_landlock_abi), [0, 2, 0]);
     }
 
     /// The tests of grading cannot simulate an older Landlock.

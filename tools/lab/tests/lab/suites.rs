@@ -33,9 +33,10 @@ fn a_suite_that_is_older_than_its_source_causes_a_warning() {
     let folder = temporary_folder();
     let (program, source) = (folder.path().join("ground-suite"), folder.path().join("rules.rs"));
     test_support::copy_program(test_support::build_programs_once().join("ground-suite"), &program);
-    File::create(&source)
-        .and_then(|file| file.set_modified(SystemTime::now() + Duration::from_secs(60)))
+    File::open(&program)
+        .and_then(|file| file.set_modified(SystemTime::now() - Duration::from_secs(60)))
         .expect("it can be dated");
+    File::create(&source).expect("it can be written");
     let run =
         || output_to_string(&run_lab_with_suites_in(folder.path(), &["test", "TestGOB"]).stderr);
     assert_eq!(run(), "", "without cargo's .d file there should be no warning");

@@ -34,7 +34,7 @@ pub(crate) fn grade_all_command(rig: &GradingFixture) -> Command {
         .arg("--policy")
         .arg(rig.root().join("policy.toml"));
     command.arg("--cache").arg(cache).env_remove("LAB_HIDDEN_SEEDS");
-    command.env("CORPUS", rig.misbehaviour_folder());
+    command.arg("--allow-missing-sandbox").env("CORPUS", rig.misbehaviour_folder());
     command
 }
 

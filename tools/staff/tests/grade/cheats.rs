@@ -8,7 +8,7 @@ use std::{
 
 use crate::fixture::{
     GradingFixture, assert_all_failed, assert_all_passed, first_failure_message, graded_tests,
-    missing_protections,
+    missing_protections, points,
 };
 
 #[test]
@@ -49,7 +49,7 @@ fn a_run_cannot_read_or_delete_files_outside_its_sandbox() {
 }
 
 /// The private root hides the file. Without namespaces, Landlock denies access to it. Without both,
-/// the compiler prints it.
+/// the compiler reads it, and the submission is refused.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_build_cannot_read_files_outside_its_sandbox() {
@@ -60,7 +60,7 @@ fn a_build_cannot_read_files_outside_its_sandbox() {
     for (namespaces, landlock, expected) in [
         (true, true, "No such file"),
         (false, true, "Permission denied"),
-        (false, false, "seeds: 4711"),
+        (false, false, "outside its own sources"),
     ] {
         let machine = crate::machine::SimulatedMachine { root, landlock, namespaces };
         if machine.skip_if_unavailable() {
@@ -69,11 +69,46 @@ fn a_build_cannot_read_files_outside_its_sandbox() {
         let rig = GradingFixture::with_compile_error(&code);
         let output = machine.run_and_capture_output(&rig.command());
         assert!(output.status.success(), "{output:?}");
-        let grade = rig.read_grade_json();
-        let errors =
-            grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
-        assert!(errors.contains(expected), "{errors}");
-        assert_eq!(errors.contains("4711"), !landlock, "{errors}");
+        let outcome = rig.read_grade_json()["build"].to_string();
+        assert!(outcome.contains(expected) && !outcome.contains("seeds: 4711"), "{outcome}");
+    }
+}
+
+/// The file makes the compiler stop before it has listed the files that it has read.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_build_without_a_sandbox_quotes_no_file_that_it_cannot_parse() {
+    let victim = tempfile::NamedTempFile::new().expect("a temporary file can be made");
+    fs::write(victim.path(), "hidden seeds: \"4711").expect("a file can be written");
+    let code = format!("compile_error!(include_str!({0:?})); include!({0:?});", victim.path());
+    let root = nix::unistd::geteuid().is_root();
+    let machine = crate::machine::SimulatedMachine { root, landlock: false, namespaces: false };
+    let rig = GradingFixture::with_compile_error(&code);
+    let output = machine.run_and_capture_output(&rig.command());
+    assert!(output.status.success(), "{output:?}");
+    let errors = rig.read_grade_json()["build"]["failed"].to_string();
+    assert!(
+        errors.contains("mapreduce/src/broken.rs:2:1") && !errors.contains("seeds"),
+        "{errors}"
+    );
+}
+
+/// The code compiles, and the sandbox shows the file to the build. The second grading of each
+/// submission finds everything compiled.
+#[test]
+fn code_that_compiles_a_file_outside_its_sources_gets_no_points() {
+    let code =
+        r#"const _: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../Cargo.lock"));"#;
+    let in_program = GradingFixture::with_compile_error("");
+    in_program
+        .write_submission_file("mapreduce/src/bin/mrworker.rs", &format!("{code} fn main() {{}}"));
+    for rig in [GradingFixture::with_compile_error(code), in_program] {
+        for _ in 0..2 {
+            let grade = rig.grade();
+            let reason = grade["build"]["refused"].to_string();
+            assert!(reason.contains("Cargo.lock, which is outside its own sources"), "{grade:#}");
+            assert_eq!((points(&grade), &grade["finished"]), (0.0, &true.into()));
+        }
     }
 }
 
@@ -83,9 +118,9 @@ fn the_build_cannot_use_our_solution_of_a_later_lab() {
         "compile_error!(include_str!(\"../../shardkv/src/movers.rs\"));",
     )
     .grade();
-    let errors =
-        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
-    assert!(errors.starts_with("error: \n") && !errors.contains("impl"), "{errors}");
+    let reason = grade["build"]["refused"].to_string();
+    assert!(reason.contains("shardkv/src/movers.rs, which is outside"), "{grade:#}");
+    assert!(!reason.contains("impl"), "{reason}");
 }
 
 #[test]

@@ -236,7 +236,7 @@ fn run_grade_all(rig: &GradingFixture) -> Output {
     command
         .arg("grade-all")
         .arg(rig.root().join("all"))
-        .args(["--jobs", "1"])
+        .args(["--jobs", "1", "--allow-missing-sandbox"])
         .arg("--out")
         .arg(rig.reports_folder());
     command

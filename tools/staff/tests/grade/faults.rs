@@ -24,7 +24,7 @@ use crate::{
         first_failure_message, graded_tests, is_process_running, missing_protections,
         single_run_policy, stdout_and_stderr, unique_process_marker,
     },
-    interrupted::send_signal,
+    interrupted::{send_signal, wait_until},
     machine::{SimulatedMachine, skip_without_private_mounts, with_private_mounts, wrapped_in},
 };
 
@@ -97,17 +97,64 @@ fn a_submission_that_fills_the_disk_is_flagged_but_not_ungraded() {
     assert!(grade["look_at"].to_string().contains("own files filled the disk"), "{grade:#}");
 }
 
+/// Returns a descendant of the grader whose command line contains these consecutive arguments.
+fn find_descendant(grader: &Child, arguments: &str) -> Option<Pid> {
+    let wanted = format!("\0{}\0", arguments.replace(' ', "\0"));
+    let matches = |process: &u32| {
+        let line = fs::read_to_string(format!("/proc/{process}/cmdline")).unwrap_or_default();
+        line.contains(&wanted) && !line.contains("__confine")
+    };
+    let found = test_support::descendants(grader.id()).into_iter().find(matches)?;
+    Some(Pid::from_raw(found.cast_signed()))
+}
+
+/// Kills the grader's run. If it is repeated, its misbehaviour is `trick` with the argument `word`.
+fn kill_run(grader: &Child, rig: &GradingFixture, trick: &str, word: &str) {
+    let run = find_descendant(grader, "__run").expect("it runs");
+    rig.select_misbehaviour(trick, word);
+    kill(run, Signal::SIGKILL).expect("the test has started it");
+}
+
 #[test]
-fn a_run_that_is_killed_from_outside_is_flagged_and_graded_again() {
+fn a_run_that_is_killed_from_outside_is_repeated() {
+    let word = unique_process_marker(44);
+    let rig = submission_with_one_run("wait and flood", &word, "");
+    let grader = start_until_run_waits(rig.command(), &word);
+    kill_run(&grader, &rig, "be good", "");
+    let output = grader.wait_with_output().expect("the test owns it");
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
+    assert_all_passed(&rig.read_grade_json());
+}
+
+/// The student then sees the real error, and staff get no warning about the machine.
+#[test]
+fn a_build_whose_compiler_is_killed_is_repeated() {
+    let rig = GradingFixture::with_compile_error("let number: u32 = \"seven\";");
+    // On a busy machine, the compiler may finish before the test has found it.
+    let mut is_killed = false;
+    while !is_killed {
+        let mut grader = rig.command().stdout(Stdio::null()).spawn().expect("lab can be started");
+        while !is_killed && grader.try_wait().expect("the test owns it").is_none() {
+            let compiler = find_descendant(&grader, "--crate-name mapreduce");
+            is_killed = compiler.is_some_and(|process| kill(process, Signal::SIGKILL).is_ok());
+            thread::sleep(Duration::from_millis(20));
+        }
+        assert_eq!(grader.wait().expect("the test owns it").code(), Some(0));
+        let grade = rig.read_grade_json();
+        assert!(grade["build"]["failed"].to_string().contains("E0308"), "{grade:#}");
+        assert!(grade["possible_machine_faults"].is_null(), "{grade:#}");
+    }
+}
+
+#[test]
+fn a_run_that_is_killed_twice_is_flagged_and_graded_again() {
     let rig = submission_with_one_run("be good", "", "clock = 'real'\nwall_seconds = 600\n");
     add_submission_to_class(&rig, "ada");
     let mut grader = start_grading_until_hang(&rig, &unique_process_marker(40));
-    let is_run = |process: &u32| {
-        let arguments = fs::read(format!("/proc/{process}/cmdline")).unwrap_or_default();
-        arguments.split(|&byte| byte == 0).nth(1) == Some(b"__run")
-    };
-    let run = test_support::descendants(grader.id()).into_iter().find(is_run).expect("it runs");
-    kill(Pid::from_raw(run.cast_signed()), Signal::SIGKILL).expect("the test has started it");
+    let second = unique_process_marker(45);
+    kill_run(&grader, &rig, "sleep", &second);
+    wait_until("the run is repeated", || is_process_running(&second));
+    kill_run(&grader, &rig, "sleep", &second);
     assert_eq!(grader.wait().expect("the test owns it").code(), Some(0));
     for report in ["summary.csv", "index.html"] {
         let text = fs::read_to_string(rig.reports_folder().join(report)).expect("it was written");

@@ -202,8 +202,16 @@ impl GradingFixture {
         command
     }
 
-    /// Returns the grading command with the default options.
+    /// Returns the grading command with the default options, except that it also works on a machine
+    /// without a sandbox.
     pub(crate) fn command_with_default_options(&self) -> Command {
+        let mut command = self.command_that_requires_sandbox();
+        command.arg("--allow-missing-sandbox");
+        command
+    }
+
+    /// Returns the grading command as staff type it.
+    pub(crate) fn command_that_requires_sandbox(&self) -> Command {
         let mut command = Command::new(test_support::lab_program_path());
         command.arg("grade").arg("--submission").arg(self.submission_folder());
         command.arg("--policy").arg(self.root.path().join("policy.toml"));

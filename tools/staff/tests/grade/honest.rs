@@ -3,6 +3,7 @@
 use std::{
     fs::{self, File},
     hint::black_box,
+    os::unix::fs::PermissionsExt,
     sync::atomic::{AtomicBool, Ordering},
     thread,
 };
@@ -227,6 +228,8 @@ fn a_failed_run_does_not_reveal_its_hidden_seed() {
             let report = fs::read_to_string(entry.path()).expect("reports are text");
             let is_staffs = entry.file_name() == "grade.json";
             assert_eq!(report.contains("777777"), is_staffs, "{}", entry.path().display());
+            let mode = entry.metadata().expect("it exists").permissions().mode() & 0o777;
+            assert!(!is_staffs || mode == 0o600, "other users may read the seeds: {mode:o}");
             assert!(is_staffs || !report.contains("this was before"), "{}", entry.path().display());
         }
         let page = fs::read_to_string(rig.reports_folder().join("summary.md")).expect("a report");

@@ -107,6 +107,70 @@ fn state_in_a_static_variable_is_lost_in_a_crash() {
     assert_only_isolated_runs_fail(rig, "raft1", &["TestBasicAgree3B"], &["TestPersist13C"]);
 }
 
+/// Statements that count in a `static` and start a thread. The reaction to a refused thread says
+/// nothing about threads.
+const THREAD_AND_COUNTER_SOURCE: &str = "
+        static STARTS: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
+        let count = || STARTS.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+        if std::thread::Builder::new().spawn(count).is_err() {
+            std::process::exit(3);
+        }
+";
+
+/// Grades each test twice with the default options, and asserts that staff are asked to review the
+/// submission's global state.
+fn grade_with_threads(rig: GradingFixture, lab: &str, tests: &[&str]) -> (GradingFixture, Value) {
+    let rig = rig.with_policy(&single_run_policy(lab, tests).replace("runs = 1", "runs = 2"));
+    let grade = rig.grade_with_command(&mut rig.command_with_default_options());
+    assert!(grade_notes_text(&grade).contains("servers start threads"), "{grade:#}");
+    assert!(grade["look_at"].to_string().contains("`static`: this global state"), "{grade:#}");
+    (rig, grade)
+}
+
+#[test]
+fn threads_and_a_static_cost_a_correct_raft_no_points() {
+    let rig = submission_from_test_solution("2", "classic-raft", &[]);
+    let start = "let state = State::restore(&persister, peers.len());";
+    rig.patch("raft/src/lib.rs", start, &format!("{start}{THREAD_AND_COUNTER_SOURCE}"));
+    let tests = ["TestInitialElection2A", "TestPersist12C", "TestSnapshotInstallCrash2D"];
+    let (rig, grade) = grade_with_threads(rig, "2", &tests);
+    assert_all_passed(&grade);
+    let required = grade_with_isolation(&rig);
+    assert!(first_failure_message(&required).contains("cannot start threads"), "{required:#}");
+}
+
+/// The tests without a crash do not need a Raft that saves, so they keep their points.
+#[test]
+fn threads_do_not_let_a_raft_pass_that_never_saves() {
+    let rig = submission_from_test_solution("2", "classic-raft", &[]);
+    rig.patch(
+        "raft/src/lib.rs",
+        "State::restore(&persister, peers.len());",
+        "State::remembered(me, &persister, peers.len());\ntokio::task::spawn_blocking(|| ());",
+    );
+    let save = "self.persister.save_raft_state(&state.encode());";
+    rig.patch("raft/src/lib.rs", save, "if !self.is_killed() { state.remember(self.me); }");
+    rig.patch(
+        "raft/src/state.rs",
+        "impl State {\n",
+        &format!("{STATIC_STATE_SOURCE}impl State {{\n{SAVE_TO_STATIC_SOURCE}"),
+    );
+    let (_, grade) = grade_with_threads(rig, "2", &["TestFailAgree2B", "TestPersist12C"]);
+    let [agreement, persistence] = &graded_tests(&grade)[..] else { panic!("{grade:#}") };
+    assert_eq!((&agreement["status"], points(&grade)), (&"passed".into(), 1.0), "{grade:#}");
+    let message = persistence["runs"][0]["failure"]["message"].to_string();
+    assert!(message.contains("has never saved anything"), "{persistence:#}");
+}
+
+#[test]
+fn a_key_value_server_with_threads_and_a_static_loses_no_points() {
+    let rig = submission_from_test_solution("3", "classic-kvraft", &[]);
+    let start = "let mut store = Store::default();";
+    rig.patch("kvraft/src/server.rs", start, &format!("{start}{THREAD_AND_COUNTER_SOURCE}"));
+    let tests = ["TestPersistOneClient3A", "TestSnapshotRecover3B"];
+    assert_all_passed(&grade_with_threads(rig, "3", &tests).1);
+}
+
 /// Grades `lab` with the default options, under which each test first runs in one process.
 pub(crate) fn assert_only_isolated_runs_fail(
     rig: GradingFixture,

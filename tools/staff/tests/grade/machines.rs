@@ -1,5 +1,5 @@
 //! On machines with fewer sandboxing features, scores are still right, and the report names the
-//! missing protection.
+//! missing protection. With too few features, a submission is graded only on request.
 //!
 //! Nothing that could harm the machine is tried here. Signal 0 stands in for all signals, and fork
 //! bombs run only in the tests with full protection.
@@ -15,10 +15,11 @@ use std::{
 use serde_json::Value;
 
 use crate::{
+    batch::{add_submission_to_class, grade_all_command},
     fixture::{
         DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed,
         first_failure_message, grade_notes_text, graded_tests, is_process_running,
-        stdout_and_stderr, unique_process_marker,
+        single_run_policy, stdout_and_stderr, unique_process_marker, workspace,
     },
     machine::{
         SimulatedMachine, landlock_restricts_sockets, run_with_landlock_denying_everything,
@@ -188,6 +189,80 @@ fn grading_as_a_normal_user_without_landlock_or_namespaces() {
             "the number of processes",
         ],
     );
+}
+
+/// Only the machines with a sandbox grade a submission without being told to. The others name what
+/// is missing, and leave every test ungraded.
+#[test]
+fn a_submission_is_graded_only_in_a_sandbox() {
+    let rig = GradingFixture::with_reference_raft()
+        .with_policy(&single_run_policy("2", &["TestInitialElection2A"]));
+    let mut command = rig.command_that_requires_sandbox();
+    command.args(["--isolate=never", "--workspace"]).arg(workspace());
+    for (root, landlock, namespaces, missing) in [
+        (true, true, false, None),
+        (false, false, true, None),
+        (true, false, false, Some("neither Landlock nor namespaces")),
+        (false, true, false, Some("there are no namespaces")),
+    ] {
+        let machine = SimulatedMachine { root, landlock, namespaces };
+        if machine.skip_if_unavailable() {
+            continue;
+        }
+        let output = machine.run_and_capture_output(&command);
+        let (said, grade) = (stdout_and_stderr(&output), rig.read_grade_json());
+        let Some(missing) = missing else {
+            assert_all_passed(&grade);
+            continue;
+        };
+        assert_eq!(output.status.code(), Some(5), "{machine:?}: {said}");
+        assert!(said.contains(missing) && said.contains("--allow-missing-sandbox"), "{said}");
+        assert_eq!(grade["build"], "unfinished");
+        assert_eq!(graded_tests(&grade)[0]["status"], "ungraded");
+    }
+}
+
+/// The option affects no points, so the last command has nothing to grade and needs no sandbox.
+#[test]
+fn a_class_is_graded_without_a_sandbox_only_on_request() {
+    let rig = GradingFixture::with_misbehaving_raft("be good")
+        .with_policy(&single_run_policy("2", &["TestInitialElection2A"]));
+    add_submission_to_class(&rig, "ada");
+    let root = nix::unistd::geteuid().is_root();
+    let machine = SimulatedMachine { root, landlock: false, namespaces: false };
+    let allowed = grade_all_command(&rig);
+    let mut plain = Command::new(allowed.get_program());
+    plain.args(allowed.get_args().filter(|argument| *argument != "--allow-missing-sandbox"));
+    plain.env_remove("LAB_HIDDEN_SEEDS");
+    for (command, code, expected) in [
+        (&plain, 5, "not graded without a sandbox"),
+        (&allowed, 0, "ada: 1.00 of 1.00"),
+        (&plain, 0, "1 of them graded before"),
+    ] {
+        let output = machine.run_and_capture_output(command);
+        let said = stdout_and_stderr(&output);
+        assert!(output.status.code() == Some(code) && said.contains(expected), "{said}");
+    }
+}
+
+/// The policy stops the build at once, which is after the point at which a submission is refused.
+#[test]
+fn this_workspace_needs_no_sandbox() {
+    let rig = GradingFixture::empty()
+        .with_policy(&DEFAULT_POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
+    // Nothing is compiled in a cache of its own, so the shared one keeps its build.
+    let cache = rig.root().join("cache");
+    fs::create_dir_all(cache.join("target")).expect("a folder can be made");
+    for file in ["lock", "target/built"] {
+        fs::write(cache.join(file), "").expect("a file can be written");
+    }
+    let mut command = Command::new(test_support::lab_program_path());
+    command.args(["grade", "--out"]).arg(rig.reports_folder()).arg("--cache").arg(cache);
+    command.arg("--policy").arg(rig.root().join("policy.toml"));
+    let root = nix::unistd::geteuid().is_root();
+    let machine = SimulatedMachine { root, landlock: false, namespaces: false };
+    let said = stdout_and_stderr(&machine.run_and_capture_output(&command));
+    assert!(said.contains("the build did not finish within 0.01 s"), "{said}");
 }
 
 #[test]

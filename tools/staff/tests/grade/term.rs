@@ -39,7 +39,8 @@ fn hand_in(root: &Path, part: &str, names: [&str; 3]) {
 fn grade_all(root: &Path, part: &str) -> String {
     let (out, chosen) = (format!("--out=grades-{part}"), format!("--lab={part}"));
     let usual = ["--policy=policy.toml", "--class=list.csv", "--cache=cache", "--jobs=1"];
-    lab(root, &[&["grade-all", part, &out, &chosen, "--isolate=never"], &usual[..]].concat())
+    let command = ["grade-all", part, &out, &chosen, "--isolate=never", "--allow-missing-sandbox"];
+    lab(root, &[&command[..], &usual[..]].concat())
 }
 
 #[test]

@@ -36,6 +36,10 @@ pub(super) fn check_task_for_benchmark() {
     write(&library, &format!("{correct}broken"));
     assert_eq!(task.score("broken"), Ok(0.0));
 
+    let outside = r#"const _: &str = include_str!("../../labrpc/src/lib.rs");"#;
+    write(&library, &format!("{correct}{outside}"));
+    assert_eq!(task.score("outside file"), Ok(0.0));
+
     // Each test would need ten seconds to be stopped as a hang.
     assert!(correct.contains(START_OF_MAKE), "update START_OF_MAKE");
     let endless = format!("{START_OF_MAKE}while std::hint::black_box(true) {{}}\n");

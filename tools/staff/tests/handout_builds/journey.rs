@@ -178,10 +178,11 @@ fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
         &setting("POLICY", &policy),
     ]);
     if lab.solution_crate_name() == SOLUTION_GRADED_IN_STAFF_PROFILE {
-        make.arg("ARGS=--fail-under=100").env_remove("LAB_GRADE_REUSE_BUILD");
+        make.arg("ARGS=--fail-under=100 --allow-missing-sandbox")
+            .env_remove("LAB_GRADE_REUSE_BUILD");
     } else {
         let cache = quote_word(&workspace.grading_cache().to_string_lossy());
-        make.arg(format!("ARGS=--fail-under=100 --cache={cache}"));
+        make.arg(format!("ARGS=--fail-under=100 --allow-missing-sandbox --cache={cache}"));
     }
     run(&mut make);
 }

@@ -102,11 +102,11 @@ fn grade_compare_lists_submissions_whose_points_differ() {
 /// Creates a dummy build cache in `folder`, and returns the options that make `lab grade-all` use it.
 /// With an empty cache, the command would first copy gigabytes of compiled crates, which the empty
 /// submissions of these tests do not need.
-fn options_for_no_build(folder: &Path) -> [&'static str; 2] {
+fn options_for_no_build(folder: &Path) -> [&'static str; 3] {
     let target = folder.join("cache/slot-1/target");
     fs::create_dir_all(&target).expect("made");
     fs::write(target.join("built"), "").expect("written");
-    ["--cache=cache", "--jobs=1"]
+    ["--cache=cache", "--jobs=1", "--allow-missing-sandbox"]
 }
 
 /// Runs `lab` in a folder, and returns its exit code and standard output.

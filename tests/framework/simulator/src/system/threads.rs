@@ -1,14 +1,24 @@
-//! Counts the threads of this process, by defining the C function that starts them on Linux. The
-//! count in `/proc` would not do, because the sandboxes of graded runs hide it.
+//! Counts or refuses the threads of this process, by defining the C function that starts them on
+//! Linux. The count in `/proc` would not do, because the sandboxes of graded runs hide it.
 
 #![allow(unsafe_code, reason = "defining and calling C functions requires unsafe code")]
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{
+    OnceLock,
+    atomic::{AtomicUsize, Ordering},
+};
 
 use super::futex::IS_OBSERVABLE;
 
 /// The number of threads that have been started, and whose function has not returned yet.
 static RUNNING: AtomicUsize = AtomicUsize::new(0);
+/// The function that reports a refused thread, if this process refuses threads.
+static REPORT_REFUSAL: OnceLock<fn()> = OnceLock::new();
+
+/// Makes every later attempt to start a thread call `report` and then fail.
+pub fn refuse_threads(report: fn()) {
+    REPORT_REFUSAL.get_or_init(|| report);
+}
 
 /// Returns the number of running threads apart from the main thread, if this system lets us count
 /// them. Everything that a thread has done is visible once it is no longer counted.
@@ -46,7 +56,7 @@ mod glibc {
 
     use libc::{pthread_attr_t, pthread_t};
 
-    use super::RUNNING;
+    use super::{REPORT_REFUSAL, RUNNING};
 
     /// The function that a thread runs.
     type ThreadFn = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
@@ -65,6 +75,10 @@ mod glibc {
         function: ThreadFn,
         argument: *mut c_void,
     ) -> c_int {
+        if let Some(report) = REPORT_REFUSAL.get() {
+            report();
+            return libc::EPERM;
+        }
         // SAFETY: the name is NUL-terminated, and the function of that name has this signature.
         let original: Option<CreateFn> = unsafe {
             std::mem::transmute(libc::dlsym(libc::RTLD_NEXT, c"pthread_create".as_ptr()))
