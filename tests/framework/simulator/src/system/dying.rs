@@ -120,12 +120,25 @@ mod handlers {
         // SAFETY: the call has no preconditions.
         WATCHDOG.store(unsafe { libc::gettid() }, Ordering::Release);
         if !CONTEXT.load(Ordering::Acquire).is_null() {
+            empty_allocator_cache();
             set_signal_handler(UNWIND_SIGNAL, unwind_held_thread, 0)?;
             // SAFETY: the handler runs on this thread before the call returns, so it may allocate.
             unsafe { libc::raise(UNWIND_SIGNAL) };
         }
         let backtrace = STACK.lock().ok()?.take()?;
         Some(FinalStack { backtrace, has_overflowed: HAS_OVERFLOWED.load(Ordering::Acquire) })
+    }
+
+    /// Uses up the freed blocks that glibc keeps for this thread. Some were allocated by the held
+    /// thread, which started this one, so growing them would need the lock that it may hold.
+    fn empty_allocator_cache() {
+        const BLOCK_BYTES_MAX: usize = 1032;
+        const BLOCKS_PER_SIZE_MAX: usize = 16;
+        for bytes in (24..=BLOCK_BYTES_MAX).step_by(16) {
+            for _ in 0..BLOCKS_PER_SIZE_MAX {
+                mem::forget(std::hint::black_box(Vec::<u8>::with_capacity(bytes)));
+            }
+        }
     }
 
     extern "C" fn on_exit() {
