@@ -25,6 +25,9 @@ const WORKSPACE_SEARCH_DEPTH_MAX: usize = 3;
 const INNER_ARCHIVES_MAX: usize = 5;
 /// The size limit of a source file that is compared with those in an archive.
 const SOURCE_BYTES_MAX: u64 = 4 << 20;
+/// The folders of a workspace in which our tools and tests keep archives.
+const FOLDERS_WITH_OUR_ARCHIVES: [&str; 5] =
+    [HAND_IN_FOLDER, "before-update", "target", "tests", "tools"];
 
 /// A folder with a `lib.rs` that is not where a workspace has it.
 #[derive(Debug)]
@@ -135,8 +138,8 @@ fn find_archives(dir: &Path, support: Support) -> Vec<PathBuf> {
     archives.sorted_by_key(|path| path.components().count()).collect()
 }
 
-/// Returns the first archives in `dir` that may be meant to replace its sources. Those that a build
-/// or `lab hand-in` has left in a workspace are not, and neither are those in our own workspace.
+/// Returns the first archives in `dir` that may be meant to replace its sources. Those that our
+/// tools have put into a workspace are not, and neither are those in our own workspace.
 fn find_archives_beside_sources(dir: &Path, support: Support) -> Vec<PathBuf> {
     let own = handout::find_workspace_root().and_then(|root| root.canonicalize().ok());
     if own.is_some() && own == dir.canonicalize().ok() {
@@ -145,7 +148,7 @@ fn find_archives_beside_sources(dir: &Path, support: Support) -> Vec<PathBuf> {
     let workspaces = find_workspaces(dir);
     let is_left_over = |path: &PathBuf| {
         let is_in = |name| workspaces.iter().any(|one| dir.join(path).starts_with(one.join(name)));
-        [HAND_IN_FOLDER, "target"].into_iter().any(is_in)
+        FOLDERS_WITH_OUR_ARCHIVES.into_iter().any(is_in)
             || path.iter().any(|name| name.as_encoded_bytes().starts_with(b"."))
     };
     let archives = find_archives(dir, support).into_iter();

@@ -19,7 +19,7 @@ fn file_names(folder: &Path) -> BTreeSet<String> {
 }
 
 #[test]
-fn all_reports_are_written_and_other_users_can_read_them() {
+fn all_reports_are_written_and_other_users_can_read_those_without_hidden_seeds() {
     let folder = tempfile::tempdir().expect("a folder");
     let out = folder.path().join("not/there/yet");
     write_all(&grade_with_mixed_results(), &out).expect("written");
@@ -36,7 +36,8 @@ fn all_reports_are_written_and_other_users_can_read_them() {
     );
     for name in &expected {
         let mode = fs::metadata(out.join(name)).expect("a file").permissions().mode();
-        assert_eq!(mode & 0o444, 0o444, "{name}");
+        let readers = if name == GRADE_JSON { 0o400 } else { 0o444 };
+        assert_eq!(mode & 0o444, readers, "{name}");
     }
     let read: Grade =
         serde_json::from_slice(&fs::read(out.join(GRADE_JSON)).expect("a file")).expect("JSON");
