@@ -11,6 +11,8 @@ use std::{
 use bytes::Bytes;
 use memmap2::Mmap;
 
+use super::{journal::temporary_name, origin};
+
 /// The permissions of a file that only its owner can read and write.
 pub(super) const PRIVATE_FILE_MODE: u32 = 0o600;
 
@@ -26,6 +28,10 @@ pub(super) trait Folder: Send {
     fn read(&self, name: &str) -> io::Result<Vec<u8>>;
     /// Like [`File::map_into_memory`], but opens the file by name.
     fn map_into_memory(&self, _name: &str) -> Option<Bytes> {
+        None
+    }
+    /// Returns a text that tells a file from its copies, if the file exists and this disk can.
+    fn identity(&self, _name: &str) -> Option<String> {
         None
     }
     /// Creates an empty file.
@@ -54,6 +60,21 @@ pub(super) trait File: Send {
     fn map_into_memory(&self) -> Option<Bytes> {
         None
     }
+}
+
+/// Replaces a small file in one step, and returns when that is durable. `contents` gets the
+/// [identity](Folder::identity) of the new file.
+pub(super) fn replace_durably(
+    folder: &mut dyn Folder,
+    name: &str,
+    contents: impl FnOnce(Option<String>) -> Vec<u8>,
+) -> io::Result<()> {
+    let new = temporary_name(name);
+    let mut file = folder.create(&new)?;
+    file.write(&contents(folder.identity(&new)))?;
+    file.sync()?;
+    folder.rename(&new, name)?;
+    folder.sync()
 }
 
 /// Drops a value on another thread, or on this one if no thread can be spawned. Freeing a large
@@ -112,6 +133,10 @@ impl Folder for RealFolder {
 
     fn map_into_memory(&self, name: &str) -> Option<Bytes> {
         fs::File::open(self.path.join(name)).ok()?.map_into_memory()
+    }
+
+    fn identity(&self, name: &str) -> Option<String> {
+        origin::identity_of(&self.path.join(name))
     }
 
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>> {

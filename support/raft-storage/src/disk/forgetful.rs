@@ -25,7 +25,10 @@ use std::{
 
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
-use super::files::{File, Folder};
+use super::{
+    files::{File, Folder},
+    origin,
+};
 
 /// A file whose name is not durable yet is stored under this prefix and a number.
 const UNSYNCED_NAME_PREFIX: &str = "~";
@@ -95,6 +98,10 @@ impl Folder for ForgetfulFolder {
 
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         fs::read(self.path.join(self.names.get(name).ok_or(io::ErrorKind::NotFound)?))
+    }
+
+    fn identity(&self, name: &str) -> Option<String> {
+        origin::identity_of(&self.path.join(self.names.get(name)?))
     }
 
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>> {

@@ -13,9 +13,10 @@ use bytes::{Buf, Bytes};
 
 use super::{
     Change, RaftState,
-    files::{File, Folder},
+    files::{self, File, Folder},
     frame::{self, LogContents, LogCorruption, LogMetadata, SnapshotFile},
     open::Reason,
+    origin::{self, ORIGIN_FILE_NAME},
     sliced::SlicedSnapshot,
 };
 
@@ -74,6 +75,8 @@ pub(super) struct RecoveredData {
     pub(super) torn: usize,
     /// The log ends before the position in the note, so it has lost durable changes.
     pub(super) is_shortened: bool,
+    /// The files are copies of the ones that the server wrote.
+    pub(super) is_copy: bool,
     label: LogMetadata,
     number: u64,
 }
@@ -123,7 +126,9 @@ pub(super) fn read_data_directory(
         label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
     let (position, note) = read_note(folder, &names)?;
     let is_shortened = (number, length as u64) < position;
-    Ok(RecoveredData { changes, snapshot, note, torn, is_shortened, label, number })
+    let is_copy = origin::is_copy(folder)
+        .map_err(|source| Reason::io(format!("read {ORIGIN_FILE_NAME}"), source))?;
+    Ok(RecoveredData { changes, snapshot, note, torn, is_shortened, is_copy, label, number })
 }
 
 /// Reads the note, which is empty if there is none, and the position that was saved with it.
@@ -168,7 +173,7 @@ impl Journal {
         recovered: RecoveredData,
         state: &RaftState,
     ) -> io::Result<Journal> {
-        let RecoveredData { label, number, note, is_shortened, .. } = recovered;
+        let RecoveredData { label, number, note, is_shortened, is_copy, .. } = recovered;
         let (log, buffer, sliced) = (Box::new(PlaceholderFile), Vec::new(), None);
         let mut journal = Journal {
             folder,
@@ -190,6 +195,7 @@ impl Journal {
             journal.write_note_at(UNREACHABLE_POSITION, &note)?;
         }
         journal.start_new_log(state, None)?;
+        journal.record_origin(is_copy)?;
         Ok(journal)
     }
 
@@ -217,19 +223,24 @@ impl Journal {
     }
 
     /// Replaces the note, and returns when that is durable.
-    pub(super) fn write_note(&mut self, note: &Bytes) -> io::Result<()> {
-        self.write_note_at((self.log_number, self.length), note)
+    pub(super) fn write_note(&mut self, note: &Bytes, is_copy: bool) -> io::Result<()> {
+        self.write_note_at((self.log_number, self.length), note)?;
+        self.record_origin(is_copy)
+    }
+
+    /// Marks the files as originals, unless they are copies or this disk cannot tell.
+    fn record_origin(&mut self, is_copy: bool) -> io::Result<()> {
+        if is_copy || self.folder.identity(&log_name(self.log_number)).is_none() {
+            return Ok(());
+        }
+        origin::record(&mut *self.folder)
     }
 
     /// Durably replaces the note's file with `note` and the given position of the log.
     fn write_note_at(&mut self, (number, length): LogPosition, note: &[u8]) -> io::Result<()> {
         let content = [POSITION_MAGIC, &number.to_le_bytes(), &length.to_le_bytes(), note].concat();
-        let new = temporary_name(NOTE_FILE_NAME);
-        let mut file = self.folder.create(&new)?;
-        file.write(&[&crc32fast::hash(&content).to_le_bytes(), &content[..]].concat())?;
-        file.sync()?;
-        self.folder.rename(&new, NOTE_FILE_NAME)?;
-        self.folder.sync()
+        let checked = [&crc32fast::hash(&content).to_le_bytes(), &content[..]].concat();
+        files::replace_durably(&mut *self.folder, NOTE_FILE_NAME, |_| checked)
     }
 
     /// Returns whether so much of the log is obsolete that it should be rewritten.
@@ -338,7 +349,7 @@ impl Journal {
     fn remove_half_written_files(&mut self) -> io::Result<()> {
         let in_progress = self.sliced.as_ref().map(SlicedSnapshot::file_number);
         let is_abandoned = |name: &str| {
-            name == NOTE_FILE_NAME
+            [NOTE_FILE_NAME, ORIGIN_FILE_NAME].contains(&name)
                 || parse_file_number(name, "log").is_some()
                 || parse_file_number(name, "snapshot").is_some_and(|file| Some(file) != in_progress)
         };
@@ -389,7 +400,7 @@ fn split_into_changes(state: &RaftState) -> impl Iterator<Item = Change> {
 }
 
 /// Returns the temporary name that a file has until its contents are durable.
-fn temporary_name(name: &str) -> String {
+pub(super) fn temporary_name(name: &str) -> String {
     format!("{name}{TEMPORARY_SUFFIX}")
 }
 

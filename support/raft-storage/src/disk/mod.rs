@@ -7,11 +7,14 @@
 //! | `journal` | manages the files, and starts a new log when the old one is too long |
 //! | `frame` | the binary format of a log file |
 //! | `note` | a small extra file in which Raft records its group |
+//! | `origin` | notices that the files are copies |
+//! | `command_layout` | a file in which a service records the layout of its commands |
 //! | `sliced` | writes a snapshot in slices, so that other saves can continue |
 //! | `files` | the file operations that storage needs, as traits |
 //! | `forgetful`, `simulated` | test disks that lose unsynced writes in a power failure |
 //! | `gated` | a test disk whose syncs block |
 
+mod command_layout;
 mod files;
 #[cfg(any(feature = "faults", test))]
 mod forgetful;
@@ -22,6 +25,7 @@ pub mod gated;
 mod journal;
 mod note;
 mod open;
+mod origin;
 #[cfg(feature = "faults")]
 mod simulated;
 mod sliced;
@@ -31,6 +35,7 @@ mod writer;
 
 use crate::persister::{Change, Persister, RaftState, StoredData};
 
+pub(crate) use command_layout::update_command_layout;
 pub use frame::FORMAT;
 pub(crate) use note::NoteAndRecoverySettings;
 pub use open::{OpenError, Reason};

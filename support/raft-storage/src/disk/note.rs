@@ -19,6 +19,9 @@ pub(crate) struct NoteAndRecoverySettings {
     pub(super) bytes: Bytes,
     is_replaceable: bool,
     accepts_loss: bool,
+    awaits_init: bool,
+    /// Whether the files are copies, and [`Persister::adopt_copy`] has not been called.
+    pub(super) is_copy: bool,
     /// Whether the directory was restored from a copy, or its log was truncated.
     pub(super) may_have_forgotten: bool,
 }
@@ -41,7 +44,16 @@ impl Persister {
         self
     }
 
-    /// Declares that the directory was restored from a copy. A
+    /// Keeps a [replaceable](Persister::replaceable) server from founding a new group until
+    /// `Raft::allow_founding` is called.
+    #[must_use]
+    pub fn awaiting_init(self) -> Self {
+        self.lock().note.awaits_init = true;
+        self
+    }
+
+    /// Declares that the directory was put back to an earlier state in a way that
+    /// [`Persister::is_copy`] cannot notice, such as a snapshot of its volume. A
     /// [replaceable](Persister::replaceable) server then waits for all other servers before it
     /// votes.
     #[must_use]
@@ -80,6 +92,22 @@ impl Persister {
     /// Returns whether the storage may lack changes that were once durable.
     pub fn may_have_forgotten(&self) -> bool {
         self.lock().note.may_have_forgotten
+    }
+
+    /// Returns whether the directory's files are copies of the ones that a server wrote. That
+    /// remains so after a restart, until [`Persister::adopt_copy`] takes effect.
+    pub fn is_copy(&self) -> bool {
+        self.lock().note.is_copy
+    }
+
+    /// Makes the files count as originals, once the next note is durable.
+    pub fn adopt_copy(&self) {
+        self.lock().note.is_copy = false;
+    }
+
+    /// Returns whether [`Persister::awaiting_init`] was called.
+    pub fn awaits_init(&self) -> bool {
+        self.lock().note.awaits_init
     }
 
     /// Returns whether [`Persister::accepting_loss`] was called.

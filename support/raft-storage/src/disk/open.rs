@@ -51,7 +51,7 @@ pub enum Reason {
     /// A file was changed in a way that a crash cannot explain. Skipping the damaged part is not
     /// safe, because it may contain acknowledged writes.
     #[error(
-        "{file} {what} at byte {offset}: restore the directory, or replace this server with a new one"
+        "{file} {what} at byte {offset}: start this server on an empty directory, or on a copy from a backup"
     )]
     Damaged {
         /// The file's name.
@@ -99,6 +99,7 @@ impl Persister {
         if let Err(error) = make_snapshots_private(path) {
             tracing::warn!(target: "raft", %error, "cannot keep other users from reading the snapshot");
         }
+        disk.directory = Some(path.to_owned());
         disk.start(writer, Some(lock));
         Ok(Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None })
     }
@@ -153,6 +154,7 @@ fn replay_changes(recovered: &mut RecoveredData) -> StoredData {
         StoredData { snapshot: std::mem::take(&mut recovered.snapshot), ..StoredData::default() };
     stored.note.bytes = recovered.note.clone();
     stored.note.may_have_forgotten = recovered.is_shortened;
+    stored.note.is_copy = recovered.is_copy;
     for change in recovered.changes.drain(..) {
         stored.apply(&Change { snapshot: None, ..change });
     }

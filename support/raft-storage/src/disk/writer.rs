@@ -3,6 +3,7 @@
 
 use std::{
     io, mem,
+    path::PathBuf,
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
     thread::{self, JoinHandle},
 };
@@ -22,6 +23,8 @@ pub(crate) struct DiskWriterHandle {
     progress: watch::Receiver<DurableSaveCountOrError>,
     thread: Option<JoinHandle<()>>,
     lock: Option<DirectoryLock>,
+    /// The directory, unless the disk is simulated.
+    pub(crate) directory: Option<PathBuf>,
     /// The simulated disk, if one is used.
     #[cfg(feature = "faults")]
     pub(super) simulated: Option<Arc<super::simulated::SimulatedDisk>>,
@@ -118,6 +121,7 @@ impl DiskWriterHandle {
             progress,
             thread: None,
             lock: None,
+            directory: None,
             #[cfg(feature = "faults")]
             simulated: None,
         };
@@ -312,8 +316,11 @@ impl Writer {
         }
         drop(waiting);
         self.note_done = note_done;
-        if let Some(Err(error)) = note.map(|note| self.journal.write_note(&note)) {
-            return Some(Err(error));
+        if let Some(note) = note {
+            let is_copy = self.stored.lock().unwrap_or_else(PoisonError::into_inner).note.is_copy;
+            if let Err(error) = self.journal.write_note(&note, is_copy) {
+                return Some(Err(error));
+            }
         }
         if changes.is_empty() {
             return Some(Ok(saves));

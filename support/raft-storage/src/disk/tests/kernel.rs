@@ -110,7 +110,8 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
     let folder = temporary_folder();
     let persister = open_persister(folder.path());
     let length = |name: &str| fs::metadata(folder.path().join(name)).expect("a file").len();
-    let first = [("log-00000001.new".to_owned(), length("log-00000001")), (String::new(), 0)];
+    let synced = |name| [(format!("{name}.new"), length(name)), (String::new(), 0)];
+    let first = ["log-00000001", "origin"].map(synced).concat();
     assert_eq!(take_recorded_syncs(folder.path()), first);
     persister.save(Change { snapshot: Some("12345678".into()), ..change("head", 0..0, &[]) });
     let mut expected: Vec<(String, u64)> =

@@ -41,7 +41,7 @@ fn a_folder_holds_one_log_and_one_snapshot() {
         persister.save_state_and_snapshot(b"state", format!("snapshot {number}").as_bytes());
     }
     let names: Vec<_> = read_all_files(folder.path()).into_keys().collect();
-    assert_eq!(names, ["lock", "log-00000007", "snapshot-00000006"]);
+    assert_eq!(names, ["lock", "log-00000007", "origin", "snapshot-00000006"]);
 }
 
 /// In a crash, a file can grow without getting its new bytes. It then ends in stale disk contents,
