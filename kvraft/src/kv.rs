@@ -65,6 +65,7 @@ impl StateMachine for Kv {
     /// contain it.
     const SESSIONS: Option<Tag> =
         Some(Tag::new("kvraft::session::Sessions<alloc::string::String>"));
+    const HAS_FROZEN_FORMAT: bool = true;
 
     type Command = Command;
     /// The value for a Get, and an empty string for a Put or an Append.

@@ -6,7 +6,7 @@ use raft::{Persister, Raft, RaftEnd, ServerId};
 
 use crate::{
     machine::StateMachine,
-    replica::{Replica, restore},
+    replica::{Replica, restore_on_trial},
     rsm::Rsm,
     service::create_rpc_service,
     session::ExactlyOnce,
@@ -33,7 +33,7 @@ impl<S: StateMachine + Default> Server<S> {
     /// corresponds to -1 there, and means that no snapshots are taken.
     ///
     /// A small snapshot is restored on trial into another default state machine before it replaces
-    /// the log. If that fails, the server panics and stops.
+    /// the log. If that fails, the server panics and stops. See also [`Rsm::make`].
     pub fn start(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -51,7 +51,7 @@ impl<S: StateMachine + Default> Server<S> {
 }
 
 impl<S: StateMachine> Server<S> {
-    /// Like `start`, but uses `machine` as the initial state. Snapshots are not restored on trial.
+    /// Like `start`, but uses `machine` as the initial state, and tries no small snapshots.
     pub fn start_with(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -119,14 +119,9 @@ fn write_snapshot_with_trial<S: StateMachine + Default>(
     machine: &mut ExactlyOnce<S>,
     out: &mut Vec<u8>,
 ) {
-    const UNREADABLE: &str = "this service has written a snapshot that it cannot read";
     drop_unreadable_outputs(machine);
     let ((), written) = VariantDigest::of_values_encoded_by(|| machine.snapshot(out));
     if out.len() <= TRIAL_SNAPSHOT_BYTES_MAX {
-        let mut trial = ExactlyOnce::new(S::default());
-        restore(&mut trial, out).expect(UNREADABLE);
-        let mut again = Vec::with_capacity(out.len());
-        let ((), restored) = VariantDigest::of_values_encoded_by(|| trial.snapshot(&mut again));
-        written.check_decoded::<ExactlyOnce<S>>(restored).expect(UNREADABLE);
+        restore_on_trial(&mut ExactlyOnce::new(S::default()), out, written);
     }
 }

@@ -182,7 +182,10 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
         S::is_read(&request.command)
     }
 
-    // --- Only the real servers use the following methods. The labs do not need them. ---
+    // --- Only the real servers use the following items. The labs do not need them. ---
+
+    const SAME_BYTES_AS: &[u32] = S::SAME_BYTES_AS;
+    const HAS_FROZEN_FORMAT: bool = S::HAS_FROZEN_FORMAT;
 
     /// Returns a copy of the session table and the wrapped state machine, or `None` if that state
     /// machine cannot be copied cheaply.

@@ -17,6 +17,11 @@ use serde::de::{
 /// The names of a struct's fields, or of an enum's variants.
 type FieldOrVariantNames = &'static [&'static str];
 
+/// The kind of an enum in a layout.
+pub(crate) const ENUM_KIND: &str = "one of";
+/// A type with more levels than this is taken to be recursive.
+const LEVELS_MAX: usize = 64;
+
 /// Lists the parts of `T` in the order in which they are encoded, one per line. Use it in tests: if
 /// the result changes, the format has changed.
 ///
@@ -31,22 +36,32 @@ type FieldOrVariantNames = &'static [&'static str];
 /// ```
 ///
 /// # Panics
-/// Panics if the type is recursive, or rejects zeros or empty strings.
+/// Panics if the type is recursive, has aliases, or rejects zeros or empty strings.
 pub fn layout<T: DeserializeOwned>() -> String {
+    try_layout::<T>().unwrap_or_else(|error| panic!("{} has no layout: {error}", type_name::<T>()))
+}
+
+/// Like [`layout`], but returns an error if the type has none.
+pub(crate) fn try_layout<T: DeserializeOwned>() -> Result<String, Error> {
     let mut whole = LayoutNode::default();
     while !whole.is_fully_recorded() {
-        let read = T::deserialize(LayoutRecorder { part: &mut whole, inside: None });
-        read.unwrap_or_else(|error| panic!("{} has no layout: {error}", type_name::<T>()));
+        let before = whole.recorded_count();
+        T::deserialize(LayoutRecorder { part: &mut whole, inside: None })?;
+        if whole.recorded_count() == before {
+            return Err(Error::custom("it names a part that it does not read"));
+        }
     }
     let mut lines = String::new();
-    whole.write_indented_lines(0, &mut lines);
-    lines
+    whole.write_indented_lines(&mut lines);
+    Ok(lines)
 }
 
 /// One part of a type, with the parts that it contains.
 #[derive(Default, PartialEq)]
 struct LayoutNode {
     name: &'static str,
+    /// The number of parts that enclose this one.
+    depth: usize,
     /// The kind of this part, such as `list` or `option`. Empty until the type's `Deserialize`
     /// implementation has requested this part.
     what: String,
@@ -59,16 +74,22 @@ impl LayoutNode {
         !self.what.is_empty() && self.parts.iter().all(LayoutNode::is_fully_recorded)
     }
 
-    /// Appends one line for this part to `lines`, indented by `depth` levels, followed by the lines
-    /// for the parts that it contains.
-    fn write_indented_lines(&self, depth: usize, lines: &mut String) {
+    /// Returns how many kinds have been recorded, for this part and the parts inside it.
+    fn recorded_count(&self) -> usize {
+        let inside: usize = self.parts.iter().map(LayoutNode::recorded_count).sum();
+        inside + usize::from(!self.what.is_empty())
+    }
+
+    /// Appends one line for this part to `lines`, indented by its depth, followed by the lines for
+    /// the parts that it contains.
+    fn write_indented_lines(&self, lines: &mut String) {
         let between = if self.name.is_empty() { "" } else { ": " };
-        writeln!(lines, "{:1$}{2}{between}{3}", "", 2 * depth, self.name, self.what)
+        writeln!(lines, "{:1$}{2}{between}{3}", "", 2 * self.depth, self.name, self.what)
             .expect("writing to a string cannot fail");
         // Print one line for all the elements of an array.
         let is_array = self.parts.windows(2).all(|pair| pair[0] == pair[1]);
         let parts = if is_array { self.parts.get(..1).unwrap_or_default() } else { &self.parts };
-        parts.iter().for_each(|part| part.write_indented_lines(depth + 1, lines));
+        parts.iter().for_each(|part| part.write_indented_lines(lines));
     }
 }
 
@@ -87,11 +108,20 @@ struct EnclosingType<'a> {
 
 impl LayoutRecorder<'_> {
     /// Records the kind of this part, and how many parts it contains.
-    fn record_kind(&mut self, what: &str, count: usize) {
+    fn record_kind(&mut self, what: &str, count: usize) -> Result<(), Error> {
+        let depth = self.part.depth + 1;
+        if depth > LEVELS_MAX {
+            return Err(Error::custom("it contains itself"));
+        }
         if self.part.what.is_empty() {
             self.part.what = what.into();
-            self.part.parts.resize_with(count, LayoutNode::default);
+            self.part.parts.resize_with(count, || LayoutNode { depth, ..LayoutNode::default() });
         }
+        // A hand-written implementation may request something else in a later pass.
+        if self.part.parts.len() != count {
+            return Err(Error::custom("its parts vary"));
+        }
+        Ok(())
     }
 
     /// Like `record_kind`, for a part with named fields or variants. The name of the type itself is
@@ -101,7 +131,7 @@ impl LayoutRecorder<'_> {
         if !names.is_empty() && types.any(|inside| std::ptr::eq(inside.names, names)) {
             return Err(Error::custom("it contains itself"));
         }
-        self.record_kind(what, names.len());
+        self.record_kind(what, names.len())?;
         self.part.parts.iter_mut().zip(names).for_each(|(part, name)| part.name = name);
         Ok(())
     }
@@ -117,7 +147,7 @@ impl<'a> LayoutRecorder<'a> {
 macro_rules! plain {
     ($($ask:ident, $give:ident($value:expr), $what:literal;)*) => {
         $(fn $ask<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-            self.record_kind($what, 0);
+            self.record_kind($what, 0)?;
             visitor.$give($value)
         })*
     };
@@ -147,6 +177,10 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
         deserialize_byte_buf, visit_borrowed_bytes(b""), "bytes";
     }
 
+    fn is_human_readable(&self) -> bool {
+        false
+    }
+
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Error> {
         Err(Error::custom("it needs a self-describing format"))
     }
@@ -160,7 +194,7 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
     }
 
     fn deserialize_unit<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record_kind("nothing", 0);
+        self.record_kind("nothing", 0)?;
         visitor.visit_unit()
     }
 
@@ -181,17 +215,17 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record_kind("option", 1);
+        self.record_kind("option", 1)?;
         visitor.visit_some(LayoutRecorder { part: &mut self.part.parts[0], inside: self.inside })
     }
 
     fn deserialize_seq<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record_kind("list", 1);
+        self.record_kind("list", 1)?;
         visitor.visit_seq(self.into_child_access())
     }
 
     fn deserialize_map<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record_kind("map", 2);
+        self.record_kind("map", 2)?;
         visitor.visit_map(self.into_child_access())
     }
 
@@ -200,7 +234,7 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
         len: usize,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        self.record_kind(&format!("{len} parts"), len);
+        self.record_kind(&format!("{len} parts"), len)?;
         visitor.visit_seq(self.into_child_access())
     }
 
@@ -231,13 +265,14 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
         names: FieldOrVariantNames,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        self.record_named("one of", names)?;
+        self.record_named(ENUM_KIND, names)?;
         let inside = EnclosingType { names, outer: self.inside };
         let number =
             self.part.parts.iter().position(|part| !part.is_fully_recorded()).unwrap_or_default();
+        let part = self.part.parts.get_mut(number).ok_or(Error::custom("it has no variants"))?;
         visitor.visit_enum(Variant {
             number,
-            question: LayoutRecorder { part: &mut self.part.parts[number], inside: Some(&inside) },
+            question: LayoutRecorder { part, inside: Some(&inside) },
         })
     }
 }
@@ -299,8 +334,7 @@ impl<'de> VariantAccess<'de> for LayoutRecorder<'_> {
     type Error = Error;
 
     fn unit_variant(mut self) -> Result<(), Error> {
-        self.record_kind("nothing", 0);
-        Ok(())
+        self.record_kind("nothing", 0)
     }
 
     fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Error> {

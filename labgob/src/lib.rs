@@ -96,7 +96,8 @@
 //! * `fault.rs` is the internal error type, and `error.rs` has the public ones.
 //! * `stream.rs` encodes several values in sequence.
 //! * `lent.rs` avoids copying payloads.
-//! * `round_trip.rs` and `layout.rs` are checks for tests.
+//! * `round_trip.rs` is a check for tests.
+//! * `layout.rs` describes a type's encoding, and `layout_change.rs` compares two descriptions.
 //! * `fields.rs` walks any value by the names of its fields.
 
 mod deserializer;
@@ -104,6 +105,7 @@ mod error;
 mod fault;
 pub mod fields;
 mod layout;
+mod layout_change;
 pub mod lent;
 mod readable;
 mod reader;
@@ -115,6 +117,7 @@ mod writer;
 
 pub use error::{DecodeError, EncodeError};
 pub use layout::layout;
+pub use layout_change::check_layout_change;
 pub use readable::{VariantDigest, check_readable, check_received};
 pub use round_trip::{check_round_trip, warnings};
 pub use stream::{Decoder, Encoder};

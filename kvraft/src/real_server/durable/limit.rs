@@ -354,6 +354,7 @@ mod tests {
     }
 
     impl StateMachine for Sizes {
+        const HAS_FROZEN_FORMAT: bool = true;
         type Command = i64;
         type Output = usize;
 

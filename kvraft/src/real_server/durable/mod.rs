@@ -197,7 +197,7 @@ impl<T> WaitingCallers<T> {
 impl<S: StateMachine> Shared<S> {
     /// Encodes `copy`, which is the state at `index`, and returns when that snapshot is on disk.
     async fn save_snapshot(self: Arc<Self>, persister: Persister, index: Index, mut copy: S) {
-        let write_snapshot = self.lock_replica().write_snapshot;
+        let write_snapshot = self.lock_replica().next_snapshot_writer();
         let encode = move || {
             let mut snapshot = Vec::with_capacity(copy.bytes().unwrap_or_default());
             write_snapshot(&mut copy, &mut snapshot);

@@ -73,7 +73,7 @@ fn commands_are_answered_while_a_snapshot_is_made() {
         assert_eq!(persister.snapshot_size(), 0);
         let copies = server.inspect(|counter| Arc::strong_count(&counter.allowed)) - 1;
         assert_eq!(copies, 1, "only one copy may exist, because it can be as large as the store");
-        allow.send(()).expect("the snapshot is waiting");
+        drop(allow);
         while persister.snapshot_size() == 0 {
             submit().await;
         }
@@ -177,7 +177,7 @@ async fn start_leader_with_log_limit<S: StateMachine>(
 #[tokio::test]
 #[expect(clippy::disallowed_methods, reason = "this test needs two threads")]
 async fn a_caller_registers_before_its_entry_can_be_applied() {
-    let persister = Persister::new();
+    let persister = Persister::new().limited(1 << 20);
     let server = start_counter_leader(&persister).await;
     let (shared, once, (sender, receiver)) = (server.shared.clone(), Once::new(), mpsc::channel());
     // The storage stays locked while this listener runs.

@@ -1,6 +1,6 @@
 //! Tests the reference solutions with faults that the course's tests never cause. The tests use
-//! only public interfaces, and run without the simulator. Those in `over_tcp` and `slow_follower`
-//! use sockets, disks and the real clock, and all others use tokio's paused clock.
+//! only public interfaces, and run without the simulator. Those in `over_tcp`, `slow_follower`
+//! and `stored_types` use sockets or disks on the real clock, and all others tokio's paused clock.
 //!
 //! A seed determines the network and the faults, but not Raft's election timeouts. So every test
 //! asserts only what must hold in any run.
@@ -24,4 +24,6 @@ mod resending;
 mod slow_follower;
 mod slow_replies;
 mod stopping;
+#[cfg(feature = "servers")]
+mod stored_types;
 mod unreadable_data;

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Runs a scenario on one thread and on the real clock. Fails if it hangs.
-fn run(scenario: impl Future<Output = ()>) {
+pub(crate) fn run(scenario: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let ended = runtime.expect("a runtime").block_on(async { within_ms(120_000, scenario).await });
     ended.expect("the scenario has not ended");

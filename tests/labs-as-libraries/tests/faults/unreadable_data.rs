@@ -32,7 +32,7 @@ pub(crate) struct Omitting {
 pub(crate) struct Nested(Option<Box<Nested>>);
 
 impl Nested {
-    fn with_depth(depth: usize) -> Self {
+    pub(crate) fn with_depth(depth: usize) -> Self {
         (0..depth).fold(Nested(None), |inner, _| Nested(Some(inner.into())))
     }
 }
