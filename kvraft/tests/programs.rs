@@ -6,14 +6,15 @@ use std::{
     net::{self, TcpListener},
     path::Path,
     process::{Child, ChildStderr, Command, Stdio},
+    time::Duration,
 };
 
 use clap::Parser;
 use kvraft::{
     KvServer,
-    real_server::{KvStore, ServerProcess, Settings, status},
+    real_server::{CLUSTER, KvStore, ServerProcess, Settings, founding::found_group, status},
 };
-use labrpc::{End, Latency, Network};
+use labrpc::{End, Latency, Network, tcp::Party};
 use raft::{Persister, Raft, apply_channel};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -173,6 +174,17 @@ impl SingleServer {
         SingleServer { child, log, client: BufReader::new(client) }
     }
 
+    /// Founds the group, as `kvctl init` does.
+    #[tokio::main(flavor = "current_thread")]
+    async fn founded(mut self) -> SingleServer {
+        let mut lines = self.log.by_ref().map_while(Result::ok);
+        let address = lines.find_map(|line| Some(line.split_once("listens at ")?.1.to_owned()));
+        let party = Party::new(CLUSTER, "test").expect("the names are valid");
+        let server = party.end(&address.expect("the server is running"));
+        found_group(&[server], Duration::from_secs(120)).await.expect("the server answers");
+        self
+    }
+
     /// Writes a value of one kilobyte, and returns whether that was acknowledged.
     fn write_kilobyte(&mut self) -> bool {
         let (request, mut answer) = (format!("SET k {}\r\n", "v".repeat(1000)), String::new());
@@ -193,7 +205,7 @@ fn the_server_takes_a_snapshot_when_its_log_is_long() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut command = Command::new(env!("CARGO_BIN_EXE_kvserver"));
     command.args(["--log-bytes-max", "10000"]);
-    let mut server = SingleServer::start(command, folder.path());
+    let mut server = SingleServer::start(command, folder.path()).founded();
     let has_snapshot = || {
         let mut files = fs::read_dir(folder.path()).expect("it exists");
         files.any(|file| {
@@ -216,7 +228,7 @@ fn a_server_exits_when_its_disk_fails() {
     let mut command = Command::new("sh");
     let limited = "trap '' XFSZ; ulimit -f 100; exec \"$0\" \"$@\"";
     command.args(["-c", limited, env!("CARGO_BIN_EXE_kvserver")]);
-    let mut server = SingleServer::start(command, folder.path());
+    let mut server = SingleServer::start(command, folder.path()).founded();
     while server.write_kilobyte() {}
     let (code, last) = server.wait_for_exit();
     assert!(code == Some(1) && last.contains("the disk has failed"), "{code:?}: {last}");
@@ -272,7 +284,8 @@ async fn the_settings_take_effect() {
     assert_eq!(names.collect::<Vec<_>>(), ["kv-0", "kv-1"].map(|name| Some(name.to_owned())));
 
     let peers = process.peers.iter().map(End::client).collect();
-    let server = KvServer::start(peers, process.me, process.persister.clone(), None);
+    // A server on the labs' storage needs no founding.
+    let server = KvServer::start(peers, process.me, Persister::new(), None);
     let services =
         process.with_status(server.services(), server.raft()).expect("its ports are known");
     let answer =

@@ -1,4 +1,6 @@
 # Three servers of Lab 3 in containers: docker compose -f docs/examples/cluster/compose.yaml up
+# Found the new store once, in another terminal:
+#   docker compose -f docs/examples/cluster/compose.yaml exec kv-0 kvctl --servers kv-0:7100,kv-1:7100,kv-2:7100 init
 # Then: redis-cli -p 6380 SET greeting hello
 # The servers trust every client on their network. Only this machine can reach their ports.
 x-server: &server

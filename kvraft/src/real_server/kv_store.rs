@@ -3,10 +3,11 @@
 use std::{io, slice, sync::Arc, time::Duration};
 
 use labrpc::{End, Server, tcp::Wire};
-use raft::{Persister, Raft, Term};
+use raft::{Persister, Raft, ServerId, Term};
 use redis_front_end::{ClientOptions, Dispatcher, ShutdownLock};
 
 use super::{
+    founding::{FoundedPart, TIME_TO_FIND_GROUP},
     redis::{SLOTS, SlotOwner, Store, StoreAdapter},
     settings::DEFAULT_WRITE_TIMEOUT_MS,
     status::{Members, StatusReporter},
@@ -23,10 +24,21 @@ pub struct KvStore {
 
 impl KvStore {
     /// Creates the store. `services` are the RPC services of this server, and `group` holds an
-    /// endpoint for each server of its group.
+    /// endpoint for each server of its group, in the order of Raft's peers.
     pub fn new(raft: Raft, services: &Arc<Server>, group: Vec<End>) -> KvStore {
-        let group = group.iter().map(End::lenient).collect();
-        KvStore { raft, local: End::local(services.clone()), group, members: Members::default() }
+        let (local, me) = (End::local(services.clone()), raft.server_id());
+        let verified = |(server, end): (ServerId, &End)| {
+            if server == me {
+                return local.clone();
+            }
+            let raft = raft.clone();
+            end.guarded(move || {
+                let raft = raft.clone();
+                async move { raft.verify_peer(server).await }
+            })
+        };
+        let group = group.iter().enumerate().map(verified).map(|end| end.lenient()).collect();
+        KvStore { raft, local, group, members: Members::default() }
     }
 }
 
@@ -58,6 +70,11 @@ impl Store for KvStore {
     fn keeps(&self, _: u16) -> Option<Term> {
         let (term, is_leader) = self.raft.get_state();
         is_leader.then_some(term)
+    }
+
+    async fn refusal(&self, _: usize) -> Option<String> {
+        let founded = tokio::time::timeout(TIME_TO_FIND_GROUP, self.raft.founded());
+        founded.await.err().map(|_| FoundedPart::Group.describe_unfounded())
     }
 
     /// Returns the only group, which owns every slot.

@@ -5,6 +5,8 @@
 //! | --- | --- |
 //! | `settings`, `config_file` | parse the command line and the configuration file |
 //! | `process`, `port` | set up a server's ports, peers and storage, and shut it down |
+//! | `founding` | `kvctl init`, without which empty servers serve nothing |
+//! | `one_group` | keeps calls to a list of addresses inside one group |
 //! | `durable` | the backend of [`Rsm`](crate::Rsm) for storage on disk, and the limit of a store |
 //! | `values`, `chunks` | a map that is cheap to clone, and can be split into chunks |
 //! | `large_commands` | the clerk's handling of commands of many megabytes |
@@ -17,10 +19,12 @@ mod chunks;
 mod compat;
 mod config_file;
 pub(crate) mod durable;
+pub mod founding;
 mod kv_store;
 mod large_commands;
 mod log;
 mod metrics;
+pub mod one_group;
 mod port;
 mod process;
 mod redis;
@@ -39,7 +43,7 @@ use raft::persister::FORMAT;
 
 pub use self::{
     durable::limit::{Growth, LimitedStore},
-    process::ServerProcess,
+    process::{CONTROLLER, ServerProcess},
 };
 #[doc(hidden)]
 pub use compat::*;

@@ -12,12 +12,18 @@ use redis_front_end::{ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock, TOO
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::{
-    Settings, Usage, log, metrics,
+    Settings, Usage,
+    founding::{self, FoundedPart, TIME_TO_FIND_GROUP},
+    log, metrics,
+    one_group::{self, OneGroup},
     port::{self, BoundPort},
     redis::{Store, StoreAdapter},
     settings::FollowerMode,
     status::StatusReporter,
 };
+
+/// The name of the group that is Lab 4's controller.
+pub const CONTROLLER: &str = "controller";
 
 /// The identity, ports, peers and storage of a server process. In the labs, the tests supply the
 /// peers and the storage instead.
@@ -31,6 +37,12 @@ pub struct ServerProcess {
     /// The server's storage.
     pub persister: Persister,
     name: String,
+    /// The addresses of `peers`.
+    peer_addresses: Vec<String>,
+    /// The controller, if this is a server of a group in Lab 4.
+    controller: Option<OneGroup>,
+    /// What `kvctl init` founds, unless this is a server of a group in Lab 4.
+    part: FoundedPart,
     listener: Listener,
     redis: Option<BoundPort>,
     /// The address at which Redis clients reach this server.
@@ -43,7 +55,7 @@ pub struct ServerProcess {
 
 impl ServerProcess {
     /// Binds the ports and opens the data directory that the settings describe. `group` is the
-    /// prefix of the names of the group's servers.
+    /// prefix of the names of the group's servers. A new group serves nothing until `kvctl init`.
     ///
     /// # Errors
     /// Returns an error if the settings are invalid, or a port or the directory is in use.
@@ -84,7 +96,7 @@ impl ServerProcess {
             }
             None => Persister::new(),
         };
-        let persister = persister.limited(settings.store_bytes_max).replaceable();
+        let persister = persister.limited(settings.store_bytes_max).replaceable().awaiting_init();
         let persister = if settings.accept_loss { persister.accepting_loss() } else { persister };
         let persister = if settings.restored { persister.restored() } else { persister };
         tracing::info!(
@@ -104,6 +116,9 @@ impl ServerProcess {
         };
         Ok(ServerProcess {
             name: name(me),
+            peer_addresses: settings.peers,
+            controller: None,
+            part: if group == CONTROLLER { FoundedPart::Controller } else { FoundedPart::Group },
             party,
             peers,
             me,
@@ -117,6 +132,12 @@ impl ServerProcess {
         })
     }
 
+    /// Connects a server of a group in Lab 4 to its controller. Such a group needs no `kvctl init`,
+    /// because the controller notices if it has lost its directories.
+    pub fn connect_to_controller(&mut self, addresses: &[String]) -> OneGroup {
+        self.controller.insert(OneGroup::new(&self.party, addresses)).clone()
+    }
+
     /// Returns the source of this server's status reports.
     fn status_reporter(&self, raft: &Raft) -> StatusReporter {
         let (name, persister) = (self.name.clone(), self.persister.clone());
@@ -128,8 +149,16 @@ impl ServerProcess {
     /// # Errors
     /// Currently never fails.
     pub fn with_status(&self, services: Server, raft: &Raft) -> anyhow::Result<Arc<Server>> {
+        let (addresses, controller) = (self.peer_addresses.clone(), self.controller.clone());
+        let own = raft.clone();
+        let strangers = move || {
+            let peers = own.foreign_peers().into_iter().map(|server| addresses[server].clone());
+            peers.chain(controller.iter().flat_map(OneGroup::strangers)).collect()
+        };
         Ok(Arc::new(
             services
+                .with(founding::founding_service(raft))
+                .with(one_group::stranger_service(strangers))
                 .with(raft.piece_service())
                 .with(raft.rejoin_service())
                 .with(super::registration::default_membership_service())
@@ -172,6 +201,11 @@ impl ServerProcess {
                 Usage("this server stores no keys, so it does not support --redis".into()).into()
             );
         }
+        if self.controller.is_some() {
+            raft.allow_founding();
+        } else {
+            tokio::spawn(log_unless_founded(raft.clone(), self.part));
+        }
         let reporter = self.status_reporter(raft);
         if let Some(port) = self.metrics {
             let reporter = reporter.clone();
@@ -201,6 +235,13 @@ impl ServerProcess {
         }
         tracing::info!("shutting down");
         Ok(())
+    }
+}
+
+/// Tells the operator why the server serves nothing, unless it soon finds its group.
+async fn log_unless_founded(raft: Raft, part: FoundedPart) {
+    if tokio::time::timeout(2 * TIME_TO_FIND_GROUP, raft.founded()).await.is_err() {
+        tracing::warn!("{}", part.describe_unfounded());
     }
 }
 

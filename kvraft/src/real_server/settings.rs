@@ -38,8 +38,8 @@ pub struct Settings {
     /// Use no data directory, so that the server loses its state when it exits
     #[arg(long, group = "storage")]
     in_memory: bool,
-    /// The data directory was restored from a copy: wait for all other servers before voting. Pass
-    /// this until the server has caught up, and leave it out at later starts
+    /// The data directory was rolled back other than by copying files, as by a snapshot of its
+    /// volume: wait for all other servers before voting. Leave it out once the server has caught up
     #[arg(long)]
     pub(super) restored: bool,
     /// If most servers of the group have lost data, continue from the most complete surviving log.

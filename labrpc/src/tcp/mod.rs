@@ -158,6 +158,23 @@ impl End {
     {
         Transport::Routed(Arc::new(move || Box::pin(route()))).into()
     }
+
+    /// Returns an end whose calls fail without being sent, unless `is_allowed` returns true. An end
+    /// of a simulated network stays unguarded, because that network has no wrong addresses.
+    #[must_use]
+    pub fn guarded<F>(&self, is_allowed: impl Fn() -> F + Send + Sync + 'static) -> End
+    where
+        F: Future<Output = bool> + Send + 'static,
+    {
+        let end = self.clone();
+        if !matches!(end.0, end::Transport::Real { .. }) {
+            return end;
+        }
+        End::routed(move || {
+            let (is_allowed, end) = (is_allowed(), end.clone());
+            async { is_allowed.await.then_some(end) }
+        })
+    }
 }
 
 /// The identity of a process: its name, its cluster, and optionally its TLS certificate.

@@ -52,7 +52,7 @@ use std::sync::atomic::AtomicU64;
 
 pub(crate) use self::durable::DurableBackend;
 #[cfg(feature = "disk")]
-pub use self::rejoin::Mismatch;
+pub use self::rejoin::{GroupReport, Mismatch};
 use crate::{Persister, RaftEnd, ServerId, node::Shared};
 
 /// The state that a real server has in addition to that of the labs.

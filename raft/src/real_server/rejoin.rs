@@ -3,6 +3,7 @@
 //! rejoining and its proof, and this file adds the clock, the network and the disk. The labs'
 //! storage never loses data, so the labs skip this step.
 
+mod group;
 mod record;
 mod recovery;
 #[cfg(test)]
@@ -23,7 +24,7 @@ use tokio::{
     time::{Instant, sleep_until, timeout, timeout_at},
 };
 
-pub use self::record::Mismatch;
+pub use self::{group::GroupReport, record::Mismatch};
 use self::{
     record::{Membership, Record},
     recovery::{Answer, Question, Recovery},
@@ -103,23 +104,32 @@ impl RejoinState {
         };
         record.check_group_size(peers.len()).unwrap_or_else(|mismatch| panic!("{mismatch}"));
         record.identity.servers = peers.len();
+        let is_unknown_copy = persister.is_copy()
+            && !persister.may_have_forgotten()
+            && !record.membership.may_have_lost_data();
+        if !is_unknown_copy {
+            persister.adopt_copy();
+        }
         if persister.may_have_forgotten() {
             record = record.marked_as_recovering();
             // Save the recovering state before any other note. Writing a note overwrites the
             // recorded length of the log, which is the evidence that the log was truncated.
             drop(persister.save_note(record.encode().into()));
         }
-        if record.membership == Membership::Recovering {
-            log_membership_change(Membership::Member, record.membership);
+        let mut recovery = Recovery::new(me, record, rand::random(), persister.accepts_loss());
+        if is_unknown_copy {
+            tracing::warn!("the data directory was copied, or its files have got other inodes");
+            recovery.distrust_copy();
+        }
+        if persister.awaits_init() {
+            recovery.forbid_founding();
+        }
+        if recovery.membership_record().membership == Membership::Recovering {
+            log_membership_change(Membership::Member, Membership::Recovering);
         }
         Some(RejoinState {
             peers: peers.iter().map(|end| end.untyped().client().into()).collect(),
-            recovery: Mutex::new(Recovery::new(
-                me,
-                record,
-                rand::random(),
-                persister.accepts_loss(),
-            )),
+            recovery: Mutex::new(recovery),
             answered: Notify::new(),
             changed: watch::Sender::new(()),
         })
@@ -307,7 +317,14 @@ impl Shared {
             }
         };
         self.update_recovery(rejoining, |recovery, core, now| {
+            let was_foreign = recovery.foreign_peers().contains(&server);
             recovery.handle_state_reply(asked_at, server, answer, core, now);
+            if !was_foreign && recovery.foreign_peers().contains(&server) {
+                tracing::warn!(
+                    "the address of peer {server} leads to another group, so it is ignored. Check \
+                     the list of peers"
+                );
+            }
         });
         rejoining.answered.notify_one();
     }
@@ -321,7 +338,11 @@ impl Shared {
         if self.is_killed() {
             return false;
         }
-        self.persister.save_note(record.encode().into()).await;
+        if record.membership == Membership::Member {
+            self.persister.adopt_copy();
+        }
+        let stored = rejoining.lock_recovery().record_to_store(record);
+        self.persister.save_note(stored.encode().into()).await;
         self.update_recovery(rejoining, |recovery, _, _| recovery.mark_record_saved(record));
         true
     }
@@ -417,21 +438,6 @@ impl Raft {
             return pending().await;
         };
         rejoining.wait_for(Recovery::group_mismatch_error).await
-    }
-
-    /// Waits until the group has been founded, and returns its random id. Never returns if the
-    /// storage is not [replaceable](Persister::replaceable).
-    ///
-    /// # Cancel safety
-    /// The future only waits, so it can be dropped at any time.
-    pub async fn group_id(&self) -> u64 {
-        let Some(rejoining) = &self.shared.real_server_state().rejoining else {
-            return pending().await;
-        };
-        let founded = |record: Record| {
-            record.identity.group.filter(|_| record.membership.knows_group_has_formed())
-        };
-        rejoining.wait_for(|recovery| founded(recovery.membership_record())).await
     }
 
     /// The RPC service that answers other servers when they start. Real servers offer it in

@@ -36,8 +36,8 @@ fn main() -> ExitCode {
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let mut process =
         ServerProcess::take(arguments.settings, &format!("group-{}", arguments.gid)).await?;
-    let controller: Vec<End> =
-        arguments.controller.iter().map(|address| process.party.end(address)).collect();
+    let controller_group = process.connect_to_controller(&arguments.controller);
+    let controller = controller_group.ends();
     let router = Router::new(process.party.clone(), &controller);
     tokio::spawn(router.clone().follow_controller());
     let (directory, accepts_loss) = (router.directory(), process.persister.accepts_loss());
@@ -56,7 +56,9 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         server.services().with(Transfers::of(server.clone()).service()).with(router.service());
     let services = process.with_status(services, server.raft())?;
     tokio::spawn(delete_leftover_shards(server.clone(), directory.clone()));
-    let store = ShardStore::new(server.clone(), directory, controller).with_router(router);
+    let store = ShardStore::new(server.clone(), directory, controller)
+        .with_router(router)
+        .with_controller(controller_group);
     process.open_redis(server.raft(), store)?;
     tokio::select! {
         ended = process.serve(services, server.raft()) => ended,

@@ -24,7 +24,10 @@ use std::{
 use kvraft::{
     KvClerk,
     kv::Command,
-    real_server::{SLOTS, SlotOwner, Steps, Store, slot, status::Members},
+    real_server::{
+        SLOTS, SlotOwner, Steps, Store, founding::FoundedPart, one_group::OneGroup, slot,
+        status::Members,
+    },
 };
 use labrpc::{End, tcp::Party};
 use raft::Term;
@@ -183,6 +186,7 @@ pub struct ShardStore {
     newest: tokio::sync::Mutex<(shardctrler::Clerk, Config)>,
     members: Members,
     router: Option<Router>,
+    controller_group: Option<OneGroup>,
 }
 
 impl ShardStore {
@@ -198,6 +202,7 @@ impl ShardStore {
             newest,
             members: Members::default(),
             router: None,
+            controller_group: None,
         }
     }
 
@@ -205,6 +210,12 @@ impl ShardStore {
     #[must_use]
     pub fn with_router(self, router: Router) -> Self {
         ShardStore { router: Some(router), ..self }
+    }
+
+    /// Makes the store refuse all keys while this controller waits for `kvctl init`.
+    #[must_use]
+    pub fn with_controller(self, controller: OneGroup) -> Self {
+        ShardStore { controller_group: Some(controller), ..self }
     }
 
     /// Returns whether the cluster has no group, given that this server's configuration `num` has
@@ -277,6 +288,12 @@ impl Store for ShardStore {
             let config = group.config();
             (config.num, config.shards[shard], config.servers_of(shard).map(<[_]>::to_vec))
         });
+        if num == 0
+            && let Some(controller) = &self.controller_group
+            && controller.is_unfounded().await
+        {
+            return Some(FoundedPart::Controller.describe_unfounded());
+        }
         let Some(addresses) = addresses else {
             return self.has_no_group(num).await.then(|| NO_GROUP_MESSAGE.into());
         };

@@ -13,7 +13,6 @@ use kvraft::{
     session::Request,
 };
 use labrpc::{End, Server, Service};
-use raft::Raft;
 use shardctrler::{Command, Gid, ShardCtrler};
 use tarpc::context;
 use tokio::sync::watch;
@@ -60,26 +59,12 @@ impl Registration {
         End::local(Arc::new(Server::new().with(service)))
     }
 
-    /// Waits until the group of `raft` has an ID, and registers that ID. Retries forever.
-    /// [`Registration::register_server`] also detects empty directories after an upgrade.
-    ///
-    /// # Errors
-    /// Returns an error if the group has joined under another ID. The server should then exit.
-    ///
-    /// # Cancel safety
-    /// If the future is dropped, the controller may still record the ID. Calling this again is
-    /// harmless.
-    pub async fn register(&self, raft: &Raft) -> anyhow::Result<()> {
-        let (gid, id) = (self.gid, raft.group_id().await);
-        self.apply(Application { gid, id, has_data: true, accepts_loss: false }).await
-    }
-
     /// Registers the group of `server`, once the server knows whether the group has data. With
     /// `accepts_loss`, a group that has data replaces the ID that the controller has recorded.
     ///
     /// # Errors
-    /// Returns an error if the group has joined with other directories. The server should then
-    /// exit.
+    /// Returns an error if the group has joined with other directories, or has data that the
+    /// controller does not know. The server should then exit.
     ///
     /// # Cancel safety
     /// If the future is dropped, the controller may still record the ID. Calling this again is
@@ -98,7 +83,18 @@ impl Registration {
         while !has_data() && server.rsm().submit(no_op.clone()).await.is_err() {
             tokio::time::sleep(ROUND_PAUSE).await;
         }
-        self.apply(Application { gid, id, has_data: has_data(), accepts_loss }).await
+        let application = Application { gid, id, has_data: has_data(), accepts_loss };
+        if !Registration::apply(&self.controller, application).await {
+            let refusal = Registration::describe_refusal(gid);
+            anyhow::ensure!(application.has_data, refusal);
+            anyhow::bail!(
+                "the controller does not know the data of group {gid}. Check --controller, and \
+                 that the controller runs on its original data directories. Otherwise, {refusal}"
+            );
+        }
+        tracing::info!("the controller has accepted group {gid}");
+        self.is_accepted.send_replace(true);
+        Ok(())
     }
 
     /// Explains what to do about a group that the controller has refused.
@@ -112,22 +108,21 @@ impl Registration {
         )
     }
 
-    async fn apply(&self, application: Application) -> anyhow::Result<()> {
-        let servers =
-            self.controller.iter().map(|server| RegistryServiceClient::from(server.client()));
+    /// Returns whether the controller accepts an application. Retries forever.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the controller may still record the ID.
+    pub async fn apply(controller: &[End], application: Application) -> bool {
+        let servers = controller.iter().map(|server| RegistryServiceClient::from(server.client()));
         let mut controller = Group::new(servers.collect());
         let ask = async |server: RegistryServiceClient<RegistryEnd>| {
             server.admit(context::current(), application).await
         };
-        let is_accepted = loop {
+        loop {
             match controller.ask_all(&ask).await {
-                Some(is_accepted) => break is_accepted,
+                Some(is_accepted) => return is_accepted,
                 None => tokio::time::sleep(ROUND_PAUSE).await,
             }
-        };
-        anyhow::ensure!(is_accepted, Registration::describe_refusal(self.gid));
-        tracing::info!("the controller has accepted group {}", self.gid);
-        self.is_accepted.send_replace(true);
-        Ok(())
+        }
     }
 }

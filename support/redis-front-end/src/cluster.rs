@@ -19,6 +19,9 @@ pub fn slot(key: &str) -> u16 {
 
 /// Returns a `MOVED` redirect to the slot's leader. Waits until `deadline` for one to be elected.
 pub(crate) async fn redirect_to_leader<S: Store>(store: &S, slot: u16, deadline: Instant) -> Frame {
+    if let Ok(Some(reason)) = timeout_at(deadline, store.refusal(S::shard(slot))).await {
+        return Frame::Error(format!("CLUSTERDOWN {reason}"));
+    }
     let has_slot = |group: &Group| group.slots.iter().any(|slots| slots.contains(&slot));
     let groups = groups_with_leaders(store, has_slot, deadline).await;
     let Some(group) = groups.iter().find(|group| has_slot(group)) else {

@@ -155,6 +155,11 @@ impl Record {
         self.identity.group.filter(|_| self.membership != Membership::Empty)
     }
 
+    /// Returns the group id, or `None` if it can still change because the group is not founded.
+    pub(super) fn final_group_id(&self) -> Option<GroupId> {
+        self.identity.group.filter(|_| self.membership.knows_group_has_formed())
+    }
+
     pub(super) fn with_group_id(self, id: GroupId) -> Record {
         Record { identity: Identity { group: Some(id), ..self.identity }, ..self }
     }
@@ -169,11 +174,8 @@ impl Record {
     /// group id of a server that is still founding its group is ignored, because it can still
     /// change.
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
-        let final_id = |record: &Record| {
-            record.identity.group.filter(|_| record.membership.knows_group_has_formed())
-        };
-        let ids_differ =
-            final_id(self).zip(final_id(other)).is_some_and(|(own, other)| own != other);
+        let ids = self.final_group_id().zip(other.final_group_id());
+        let ids_differ = ids.is_some_and(|(own, other)| own != other);
         ids_differ || self.identity.servers != other.identity.servers
     }
 }

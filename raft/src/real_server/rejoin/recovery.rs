@@ -63,13 +63,29 @@
 //! This assumes that the group has been founded, and that an address is not changed back to the old
 //! machine. Changing it back is like restoring a copy, so the operator must declare it as such.
 //!
+//! # A copied directory
+//!
+//! A directory notices that its files are copies, but not whether anything has happened since they
+//! were copied. Its server recovers like any other, and its peers count it as recovering, but it
+//! skips step 2. Otherwise a whole backup could never start.
+//!
+//! Step 2 changes nothing. It only checks what the second case above assumes: that no majority has
+//! forgotten a decision. So the proof holds unchanged while at most half of the servers are copies
+//! or recovering. It also holds for the copies of one backup, taken while all servers were stopped,
+//! because they have forgotten nothing that was decided before the backup. From any other majority
+//! of copies, the group continues with the most complete surviving log.
+//!
+//! Until such a server has recovered, its disk keeps the evidence of the copy, and not the state
+//! *recovering*. After a crash it is therefore still a copy, whereas the copy of a server that was
+//! recovering still performs step 2.
+//!
 //! # An ordinary restart
 //!
 //! A server with no reason to doubt its disk follows the same steps, but skips step 2 and does not
 //! wait for peers that are silent, as long as a majority of the group answers. Raft's own proof
-//! covers this case, because the steps only withhold votes. They also protect an old copy that was
-//! restored without telling the server, but only if every other server is intact and keeps
-//! answering until the copy has caught up.
+//! covers this case, because the steps only withhold votes. They also protect a directory that was
+//! put back unnoticed, as by a snapshot of its volume, but only if every other server is intact and
+//! keeps answering until it has caught up.
 //!
 //! # A new group
 //!
@@ -78,6 +94,7 @@
 //! if a majority is empty, because a group begins only after all its servers have been founders.
 //! A founder becomes a member when all servers are founders with the same group id, which server 0
 //! draws. If all directories of a group are emptied, nothing is left to tell it from a new group.
+//! So a server can be told to stay empty until the operator allows it to become a founder.
 
 use serde::{Deserialize, Serialize};
 
@@ -127,6 +144,8 @@ pub(super) struct AskedAt {
 struct PeerState {
     /// The peer's answer in the current round of questions.
     answer: Option<Answer>,
+    /// The peer's latest answer in any round.
+    latest: Option<Answer>,
     /// Whether the latest call to the peer has failed or timed out.
     is_silent: bool,
     /// Whether the peer's latest answer shows no conflict with this group's id and size. False
@@ -152,6 +171,9 @@ pub(super) struct Recovery {
     /// A random ID, used if this server has to choose the ID of its group or its directory.
     proposal: GroupId,
     accepts_loss: bool,
+    may_found: bool,
+    /// Whether the server is recovering only because its files are copies.
+    is_copy: bool,
     /// Whether the directory was empty when the server started. If so, it cannot be an old copy
     /// that was made while the group was being founded.
     started_empty: bool,
@@ -186,6 +208,8 @@ impl Recovery {
             unsaved: None,
             proposal,
             accepts_loss,
+            may_found: true,
+            is_copy: false,
             started_empty: record.membership == Membership::Empty,
             peers: vec![PeerState::default(); record.identity.servers],
             round: 0,
@@ -194,6 +218,22 @@ impl Recovery {
             has_reached_floor: false,
             is_lost: false,
         }
+    }
+
+    /// Makes a founder or a member recover, because its files are copies. Call this at the start.
+    pub(super) fn distrust_copy(&mut self) {
+        self.record = Record { directory: self.proposal, ..self.record.marked_as_recovering() };
+        self.is_copy = true;
+    }
+
+    /// Keeps an empty server from becoming a founder.
+    pub(super) fn forbid_founding(&mut self) {
+        self.may_found = false;
+    }
+
+    /// Undoes [`Recovery::forbid_founding`].
+    pub(super) fn allow_founding(&mut self) {
+        self.may_found = true;
     }
 
     // --- What the server may do ---
@@ -218,6 +258,29 @@ impl Recovery {
     /// wrong address in the list of peers would otherwise overwrite the log of another group.
     pub(super) fn may_send_to(&self, server: ServerId) -> bool {
         self.peers[server].is_verified
+    }
+
+    /// Returns whether clients' commands may be sent to `server`. The absence of a conflict is not
+    /// enough for that, because a server without a group id conflicts with no group.
+    pub(super) fn may_forward_to(&self, server: ServerId) -> bool {
+        let own = self.record;
+        let latest = self.peers[server].latest.filter(|_| self.may_send_to(server));
+        latest.is_some_and(|Answer { record, found_directory, .. }| match found_directory {
+            // The peer calls another server under this id, so it may be in a copy of this group.
+            Some(found) if found != own.directory => false,
+            Some(found) if found != ORIGINAL_DIRECTORY => true,
+            _ if own.identity.group.is_some() => {
+                own.final_group_id().is_some_and(|id| record.saved_group_id() == Some(id))
+            }
+            // A group of data format 1 or 2 serves before it has an id.
+            _ => own.membership == Membership::Member && record == own,
+        })
+    }
+
+    /// Returns the peers whose latest answer shows that they belong to another group.
+    pub(super) fn foreign_peers(&self) -> Vec<ServerId> {
+        let foreign = self.other_peers().filter(|(_, peer)| peer.foreign.is_some());
+        foreign.map(|(server, _)| server).collect()
     }
 
     /// Returns whether `directory` was found at the address of `server`. Raft's requests from any
@@ -342,6 +405,7 @@ impl Recovery {
             }
             (peer.directory, peer.directory_changes) = (directory, directory_changes + 1);
         }
+        peer.latest = Some(answer);
         peer.foreign = is_foreign.then_some(answer.record.identity);
         (peer.is_silent, peer.is_verified) = (is_foreign, !is_foreign);
         if is_foreign || round != self.round {
@@ -422,6 +486,11 @@ impl Recovery {
         self.unsaved
     }
 
+    /// Returns what to write to the disk for `record`. A copy is not stored as recovering.
+    pub(super) fn record_to_store(&self, record: Record) -> Record {
+        if self.is_copy { Record { membership: Membership::Member, ..record } } else { record }
+    }
+
     /// Notes that `record` is durable.
     pub(super) fn mark_record_saved(&mut self, record: Record) {
         if self.unsaved == Some(record) {
@@ -429,6 +498,7 @@ impl Recovery {
             if was_founder && record.membership == Membership::Member && self.started_empty {
                 (self.floor, self.has_reached_floor) = (Some((0, 0)), true);
             }
+            self.is_copy &= record.membership == Membership::Recovering;
             (self.record, self.unsaved) = (record, None);
         }
     }
@@ -473,7 +543,8 @@ impl Recovery {
             .iter()
             .filter(|answer| answer.record.membership.may_have_lost_data())
             .count();
-        if is_recovering && forgetful >= self.majority_size() && !self.accepts_loss {
+        let skips_step_2 = !is_recovering || self.is_copy || self.accepts_loss;
+        if forgetful >= self.majority_size() && !skips_step_2 {
             self.is_lost = !self.may_follow_leader() || leader.is_none();
             return;
         }
@@ -529,7 +600,7 @@ impl Recovery {
                 .or(Some(self.proposal)),
         };
         let is_second_round = self.previous.replace(answers).is_some();
-        if is_second_round || empty >= self.majority_size() {
+        if self.may_found && (is_second_round || empty >= self.majority_size()) {
             let identity = Identity { group, ..self.record.identity };
             self.unsaved =
                 Some(Record { membership: Membership::Founder, identity, ..self.record });

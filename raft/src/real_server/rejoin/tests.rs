@@ -27,12 +27,13 @@ fn assert_group_survives_disk_faults(servers: usize) {
         simulation.run_without_faults();
     }
     println!("{servers} servers: {counts:?}");
-    let FaultAndCommitCounts { emptied, restored, undeclared, cut, moved, committed } = counts;
+    let FaultAndCommitCounts { emptied, restored, copied, undeclared, cut, moved, committed } =
+        counts;
     assert!(committed > 5 * seed_count());
     // A lone server has no peer to recover from, so it only crashes.
     assert!(
         servers == 1
-            || [emptied, restored, undeclared, cut, moved]
+            || [emptied, restored, copied, undeclared, cut, moved]
                 .iter()
                 .all(|count| *count > seed_count() / 10)
     );

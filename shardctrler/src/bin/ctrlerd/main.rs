@@ -31,7 +31,7 @@ fn main() -> ExitCode {
 }
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
-    let process = ServerProcess::take(arguments.settings, "controller").await?;
+    let process = ServerProcess::take(arguments.settings, real_server::CONTROLLER).await?;
     let peers = process.peers.iter().map(End::client).collect();
     let server = Server::<ControllerWithGroupIds>::start(
         peers,

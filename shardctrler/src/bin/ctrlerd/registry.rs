@@ -89,6 +89,18 @@ impl ControllerWithGroupIds {
         self.controller.configs().iter().any(|config| config.groups.contains_key(&gid))
     }
 
+    /// Returns whether a group's data comes from another controller, or from directories that this
+    /// one has lost. This is not part of [`Command::Admit`], because old logs must keep their effect.
+    pub(crate) fn is_data_unknown(&self, application: Application) -> bool {
+        let Application { gid, id, has_data, accepts_loss } = application;
+        let is_known = match self.ids.get(&gid) {
+            // `admit` judges a group that has joined under another ID.
+            Some(known) => *known == id || self.has_joined(gid),
+            None => self.has_joined(gid) && !self.records.joined_new.contains(&gid),
+        };
+        has_data && !accepts_loss && !is_known
+    }
+
     /// Records a group's ID, unless the group may lack data that it has had.
     fn admit(&mut self, application: Application) -> Result<Config, Refusal> {
         let Application { gid, id, has_data, accepts_loss } = application;
@@ -175,6 +187,7 @@ impl StateMachine for ControllerWithGroupIds {
     /// The serialization tag of the session table in snapshots. It equals the tag of Lab 4A's
     /// controller, so that older snapshots stay readable.
     const SESSIONS: Option<Tag> = ShardCtrler::SESSIONS;
+    const HAS_FROZEN_FORMAT: bool = true;
 
     type Command = Command;
     type Output = Result<Config, Refusal>;
@@ -251,6 +264,21 @@ mod tests {
             assert_eq!(registry.admit(application).is_ok(), expected, "{application:?}");
         }
         assert_eq!(registry.records.refused, [2].into());
+    }
+
+    #[test]
+    fn a_group_has_data_only_after_it_has_applied_or_from_before_groups_had_ids() {
+        let mut registry = ControllerWithGroupIds::default();
+        registry.apply(Command::Join { servers: group(1, "a:1") }).expect("a new group");
+        registry.join_new(group(2, "b:1")).expect("a new group");
+        registry.register(3, 30).expect("it has not joined");
+        for (gid, id, is_unknown) in
+            [(1, 10, false), (2, 20, true), (3, 30, false), (3, 31, true), (4, 40, true)]
+        {
+            let application = Application { gid, id, has_data: true, accepts_loss: false };
+            assert_eq!(registry.is_data_unknown(application), is_unknown, "{application:?}");
+            assert!(!registry.is_data_unknown(Application { has_data: false, ..application }));
+        }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use kvraft::{
     session::Request,
 };
 use labrpc::{End, Service};
-use shardctrler::Gid;
+use shardctrler::{Gid, NEWEST};
 use tarpc::{context::Context, server::Serve};
 
 use crate::registry::{Command, ControllerWithGroupIds};
@@ -66,6 +66,11 @@ impl RegistrationService for Handler {
 
 impl RegistryService for Handler {
     async fn admit(self, _: Context, application: Application) -> Option<bool> {
+        // This server's state is up to date once it has answered a query.
+        self.submit(Command::Query { num: NEWEST }).await?;
+        if self.server.rsm().inspect(|state| state.machine().is_data_unknown(application)) {
+            return Some(false);
+        }
         self.submit(Command::Admit(application)).await
     }
 

@@ -6,12 +6,13 @@ use std::{
     env, fs,
     path::{Path, PathBuf},
     process::Stdio,
+    time::Duration,
 };
 
 use anyhow::Context;
 use clap::Args;
 use console::Style;
-use kvraft::real_server::{self, CLUSTER};
+use kvraft::real_server::{self, CLUSTER, founding::found_group};
 use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Party};
 use nix::{
     sys::signal::{Signal, kill},
@@ -34,6 +35,10 @@ const SERVERS_PER_GROUP: u16 = 3;
 const DEFAULT_FOLDER: &str = "cluster-data";
 /// The default folder of earlier releases.
 const FORMER_DEFAULT_FOLDER: &str = "target/cluster";
+/// The file that marks a lab's folder as new, until its cluster has been founded.
+const NEW_FOLDER_MARKER: &str = "not-founded";
+/// How long a new cluster may wait for a server that has to be restarted by hand.
+const FOUNDING_TIME_LIMIT: Duration = Duration::from_secs(24 * 60 * 60);
 
 #[derive(Args)]
 pub(crate) struct Arguments {
@@ -139,6 +144,7 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
         move_data_out_of_target()?;
     }
     let groups: &[Group] = if arguments.lab == 3 { &LAB_3_GROUPS } else { &LAB_4_GROUPS };
+    let marker = mark_if_new(&arguments.data.join(format!("lab-{}", arguments.lab)))?;
     let mut terminate = signal(SignalKind::terminate())?;
     let shutdown = CancellationToken::new();
     let mut tasks = JoinSet::new();
@@ -165,6 +171,12 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
         anyhow::Ok(())
     };
     let joined = async {
+        if marker.exists() {
+            let addresses = groups[0].addresses(&arguments.host);
+            let servers: Vec<_> = addresses.iter().map(|address| party.end(address)).collect();
+            found_group(&servers, FOUNDING_TIME_LIMIT).await?;
+            fs::remove_file(&marker)?;
+        }
         if arguments.lab == 4 {
             join_groups_on_first_run(&party, &arguments.host).await?;
         }
@@ -179,6 +191,18 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
     }
     shutdown.cancel();
     ended.await
+}
+
+/// Marks a lab's folder as new if it is missing or empty, and returns the path of the marker. The
+/// marker lets the next run found the cluster if this one is interrupted.
+fn mark_if_new(folder: &Path) -> anyhow::Result<PathBuf> {
+    let marker = folder.join(NEW_FOLDER_MARKER);
+    let mark = || {
+        fs::create_dir_all(folder)?;
+        if fs::read_dir(folder)?.next().is_none() { fs::write(&marker, "") } else { Ok(()) }
+    };
+    mark().with_context(|| format!("cannot use {}", folder.display()))?;
+    Ok(marker)
 }
 
 /// Moves the data of each lab from the former default folder to the present one, unless that has

@@ -9,7 +9,7 @@ use std::{
 use clap::Subcommand;
 use kvraft::{
     KvClerk, kv,
-    real_server::{Usage, slot, text},
+    real_server::{one_group::OneGroup, slot, text},
 };
 use serde_json::json;
 use shardkv::{
@@ -73,10 +73,6 @@ async fn create_clerk(connection: &ConnectionArgs, key: &str) -> anyhow::Result<
         let clerk = shardkv::Clerk::new(&controller, router.directory().make_end());
         return Ok(AnyClerk::Lab4(Box::new(clerk)));
     }
-    anyhow::ensure!(
-        !connection.servers.is_empty(),
-        Usage("no servers given; pass --servers or --controller HOST:PORT,…".into())
-    );
-    let ends: Vec<_> = connection.servers.iter().map(|address| party.end(address)).collect();
+    let ends = OneGroup::new(&party, connection.required_addresses()?).ends();
     Ok(AnyClerk::Lab3(KvClerk::new(&ends)))
 }

@@ -1,10 +1,16 @@
 //! The commands that manage the groups of Lab 4, such as `kvctl join`, `leave` and `move`.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, future::ready};
 
 use clap::Subcommand;
-use kvraft::real_server::{self, Usage};
+use futures::{StreamExt, stream::FuturesUnordered};
+use kvraft::{
+    clerk::ROUND_PAUSE,
+    real_server::{self, Usage, registration::Application},
+};
+use raft::GroupReport;
 use shardctrler::{Clerk, Config, Gid, NEWEST};
+use shardkv::real_server::Registration;
 
 use crate::{ConnectionArgs, addresses, history::ConfigCache, probe, recover, waiting};
 
@@ -54,6 +60,8 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
         Command::Join { gid, addresses } => {
             addresses::check_group(connection, gid, &addresses).await?;
             addresses::check_not_former(&connection.router()?, &addresses).await?;
+            let newest = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
+            connection.with_timeout(check_not_reused(connection, &newest, gid, &addresses)).await?;
             connection
                 .with_timeout(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) })
                 .await?
@@ -78,6 +86,43 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
         }
     };
     connection.print_result(&config, || describe(&config))
+}
+
+/// Checks that a group which joins again still has its directories. Its servers would otherwise be
+/// refused by the controller, and the shards that it is given would be stuck.
+async fn check_not_reused(
+    connection: &ConnectionArgs,
+    newest: &Config,
+    gid: Gid,
+    addresses: &[String],
+) -> anyhow::Result<()> {
+    let controller = connection.controller_endpoints()?;
+    let mut history = ConfigCache::new(Clerk::new(&controller));
+    if newest.groups.contains_key(&gid)
+        || last_known_addresses(&mut history, newest, gid).await.is_empty()
+    {
+        return Ok(());
+    }
+    let party = connection.client_identity()?;
+    let servers: Vec<_> = addresses.iter().map(|address| party.end(address)).collect();
+    let id = loop {
+        let reports: FuturesUnordered<_> = servers.iter().map(GroupReport::ask).collect();
+        if let Some(id) =
+            reports.filter_map(|report| ready(report.and_then(|it| it.id))).next().await
+        {
+            break id;
+        }
+        tokio::time::sleep(ROUND_PAUSE).await;
+    };
+    let application = Application { gid, id, has_data: false, accepts_loss: false };
+    anyhow::ensure!(
+        Registration::apply(&controller, application).await,
+        Usage(format!(
+            "group {gid} has joined before, with other data directories. Start its servers on \
+             those, or give the new group another number. Nothing was changed"
+        ))
+    );
+    Ok(())
 }
 
 /// Gives an empty shard to the group that waits for a lost one, and returns the configuration.

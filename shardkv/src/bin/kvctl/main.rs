@@ -6,6 +6,7 @@ mod cluster;
 mod data;
 mod groups;
 mod history;
+mod init;
 mod preflight;
 mod probe;
 mod recover;
@@ -15,7 +16,7 @@ mod waiting;
 use std::{io::ErrorKind, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{ArgMatches, Args, FromArgMatches, Parser, Subcommand, parser::ValueSource};
-use kvraft::real_server::{self, CLUSTER, Usage};
+use kvraft::real_server::{self, CLUSTER, Usage, one_group::OneGroup};
 use labrpc::{
     End, idle_timeout,
     tcp::{Party, Tls},
@@ -64,6 +65,9 @@ struct ConnectionArgs {
 
 #[derive(Subcommand)]
 enum Command {
+    /// Found a new group (--servers) or controller (--controller), which serves nothing until then;
+    /// waits up to --timeout for all its servers, and changes nothing if one of them has data
+    Init,
     #[command(flatten)]
     Data(data::Command),
     #[command(flatten)]
@@ -86,6 +90,7 @@ fn main() -> ExitCode {
 
 async fn run(Arguments { connection, command }: Arguments) -> anyhow::Result<()> {
     match command {
+        Command::Init => init::run(&connection).await,
         Command::Data(command) => connection.with_timeout(data::run(&connection, command)).await,
         Command::Groups(command) => groups::run(&connection, command).await,
         Command::Status { watch } => status::run(&connection, watch).await,
@@ -163,7 +168,7 @@ impl ConnectionArgs {
             !self.controller.is_empty(),
             Usage("no controller given; pass --controller HOST:PORT,…".into())
         );
-        Ok(self.controller.iter().map(|address| party.end(address)).collect())
+        Ok(OneGroup::new(&party, &self.controller).ends())
     }
 
     /// Returns a router that reaches only the groups of the given controller.
@@ -174,6 +179,13 @@ impl ConnectionArgs {
     /// Returns the addresses that `kvctl` contacts first.
     fn first_contact_addresses(&self) -> &[String] {
         if self.controller.is_empty() { &self.servers } else { &self.controller }
+    }
+
+    /// Like `first_contact_addresses`, but fails if there are none.
+    fn required_addresses(&self) -> Result<&[String], Usage> {
+        Some(self.first_contact_addresses()).filter(|addresses| !addresses.is_empty()).ok_or_else(
+            || Usage("no servers given; pass --servers or --controller HOST:PORT,…".into()),
+        )
     }
 
     /// Returns how long to wait for an answer.
@@ -196,7 +208,12 @@ impl ConnectionArgs {
         if let Some(done) = done {
             return done;
         }
-        let causes = probe::describe(addresses, &probe::probe_all(&party, addresses).await);
+        let (problem, found) =
+            tokio::join!(init::describe_group_problem(self), probe::probe_all(&party, addresses));
+        let causes = probe::describe(addresses, &found);
+        if let Some(problem) = problem? {
+            anyhow::bail!("no answer within {} s, and {problem}{causes}", self.timeout);
+        }
         anyhow::bail!(
             "no answer within {} s. Run `kvctl status` to check that a majority is up and \
                  the store is not full, and make sure that the leader's address is in the \

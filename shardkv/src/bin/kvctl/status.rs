@@ -4,18 +4,19 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures::future::join_all;
 use kvraft::real_server::{
-    Usage,
+    one_group::StrangerServiceClient,
     status::{self, ServerStatus},
 };
 use labrpc::End;
 use serde::Serialize;
 use shardctrler::{Clerk, NO_GROUP};
 use shardkv::real_server::Directory;
+use tarpc::context;
 
 use crate::{
     ConnectionArgs, addresses,
     history::ConfigCache,
-    probe,
+    init, probe,
     waiting::{self, UnservedShard},
 };
 
@@ -69,7 +70,14 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
             connection.print_result(&lines, || text().collect::<Vec<_>>().join("\n"))?;
         }
         if !watch {
-            check_certificates(connection, &lines).await?;
+            let (certificates, problem) = tokio::join!(
+                check_certificates(connection, &lines),
+                init::describe_group_problem(connection)
+            );
+            certificates?;
+            if let Some(problem) = problem? {
+                anyhow::bail!(problem);
+            }
             let mut servers = lines.iter().flat_map(|line| &line.status);
             if !servers.clone().any(|server| server.role == "leader") {
                 // If a server has lost data, report that, because it may be the reason why there is
@@ -104,17 +112,17 @@ async fn collect_status(
     directory: &Directory,
 ) -> anyhow::Result<(Vec<ServerReport>, Vec<UnservedShard>, Vec<String>)> {
     if connection.controller.is_empty() {
-        anyhow::ensure!(
-            !connection.servers.is_empty(),
-            Usage("no servers given; pass --servers or --controller HOST:PORT,…".into())
-        );
         return Ok((
-            query_group_status(directory, &connection.servers).await,
+            query_group_status(directory, connection.required_addresses()?).await,
             Vec::new(),
             Vec::new(),
         ));
     }
     let mut lines = query_group_status(directory, &connection.controller).await;
+    let mut roles = lines.iter().map(|line| line.status.as_ref().map(|server| &*server.role));
+    if roles.all(|role| role == Some("waiting")) {
+        return Ok((lines, Vec::new(), Vec::new()));
+    }
     let mut clerk = Clerk::new(&connection.controller_endpoints()?);
     // Without a majority, the controller cannot list the groups, but its own servers are still
     // shown.
@@ -182,6 +190,14 @@ async fn describe_server_problem(
         return Some(problem);
     }
     let name = &server.name;
+    let client = StrangerServiceClient::from(directory.end(address).client());
+    let strangers = tokio::time::timeout(probe::TIMEOUT, client.strangers(context::current()));
+    if let Ok(Ok(strangers)) = strangers.await
+        && !strangers.is_empty()
+    {
+        let strangers = strangers.join(",");
+        return Some(format!("the settings of {name} lead to another group at {strangers}"));
+    }
     let Some(lag) = server.lag else { return Some(format!("{name} has no leader")) };
     let (committed, server) = (server.applied + lag, [directory.end(address)]);
     let catches_up = async {

@@ -11,7 +11,7 @@ use shardctrler::{Command, Config, Refusal};
 use shardkv::{MakeEnd, Place, ShardKvServer, real_server::Registration};
 
 use crate::{
-    clusters::{Cluster, Wiring, empty_disks, names, panics_during, run},
+    clusters::{Cluster, SERVERS, Wiring, empty_disks, names, panics_during, run},
     redis::{RedisClient, lab_3_front_end, lab_4_front_end},
 };
 
@@ -48,7 +48,7 @@ fn start_single_server(wiring: &Wiring, controller: Vec<End>, make_end: MakeEnd)
 fn a_follower_of_lab_3_survives_an_undecodable_reply_to_a_forwarded_command() {
     assert_no_panic(async {
         let cluster = Cluster::<Kv>::start(1, None);
-        let group = [vec![garbling_peer()], cluster.wiring.ends("s")].concat();
+        let group = [vec![garbling_peer(); SERVERS], cluster.wiring.ends("s")].concat();
         let front_end = lab_3_front_end(&cluster.servers[cluster.follower().await], group);
         assert_eq!(RedisClient::connect(&front_end).call("STRLEN k").await, ":0");
     });

@@ -73,12 +73,12 @@ fn is_safe_to_clear(folder: &Path) -> io::Result<bool> {
     Ok(is_empty || is_built || folder.join(RUN_MARKER_FILE).exists())
 }
 
-/// Copies a folder that has no subfolders.
+/// Copies a folder that has no subfolders. Files that `to` already has are overwritten in place.
 ///
 /// # Errors
 /// Returns an error if a file cannot be read or written.
 pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir(to)?;
+    fs::create_dir_all(to)?;
     from.read_dir()?.try_for_each(|entry| {
         let entry = entry?;
         fs::copy(entry.path(), to.join(entry.file_name())).map(drop)

@@ -10,7 +10,10 @@ use std::{
 };
 
 use anyhow::{Context, bail, ensure};
-use kvraft::real_server::status::{ServerStatus, ask, leader};
+use kvraft::real_server::{
+    founding::found_group,
+    status::{ServerStatus, ask, leader},
+};
 use labrpc::{End, tcp::Party};
 use nix::{
     sys::signal::{Signal, kill},
@@ -157,6 +160,11 @@ impl ServerGroup {
         self.running[server] = Some(child);
         self.starts += 1;
         Ok(())
+    }
+
+    /// Founds the group, as `kvctl init` does. All its servers must have been started.
+    pub async fn found(&self) -> anyhow::Result<()> {
+        found_group(&self.ends, RECOVERY_TIMEOUT).await.map(drop)
     }
 
     /// Kills a server with SIGKILL. It is an error if the server has already exited by itself.

@@ -193,6 +193,31 @@ fn a_new_group_forms_after_two_rounds_of_state_requests() {
 }
 
 #[test]
+fn an_empty_server_founds_no_group_until_that_is_allowed() {
+    let empty = Answer { record: Record::new(Membership::Empty, 3), ..member_answer(0, (0, 0)) };
+    let mut server = ServerUnderTest::new(Membership::Empty);
+    server.recovery.forbid_founding();
+    (0..5).for_each(|_| server.deliver_answers([Some(empty); 2]));
+    assert_eq!(server.recovery.membership_record().membership, Membership::Empty);
+    server.recovery.allow_founding();
+    server.deliver_answers([Some(empty); 2]);
+    assert_eq!(server.recovery.membership_record().membership, Membership::Founder);
+}
+
+/// The peer does not call this server, whose empty directory conflicts with no group.
+#[test]
+fn a_server_without_a_group_id_forwards_no_command_to_a_stranger() {
+    let mut recovery = Recovery::new(1, Record::new(Membership::Empty, 3), 1, false);
+    let mut core = Core::new(1, 3, Saved::default(), 1, Time::ZERO);
+    let found = [None, Some(0), Some(1)].map(|found_directory| {
+        let answer = Answer { found_directory, ..member_answer(5, (5, 8)) };
+        recovery.handle_state_reply(recovery.asked_at(0), 0, answer, &mut core, Time::ZERO);
+        recovery.may_forward_to(0)
+    });
+    assert_eq!(found, [false, false, true]);
+}
+
+#[test]
 fn no_server_votes_when_a_majority_has_lost_data() {
     let empty = Answer { record: Record::new(Membership::Empty, 3), ..member_answer(0, (0, 0)) };
     let mut server = ServerUnderTest::after_answer_rounds(

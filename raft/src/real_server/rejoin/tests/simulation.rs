@@ -38,6 +38,8 @@ struct SimulatedServer {
     incarnation: u32,
     disk: Saved,
     record: Record,
+    /// Whether the disk shows that its files are copies.
+    is_copy: bool,
     /// Earlier states of its disk, which serve as backups.
     copies: Vec<(Saved, Record)>,
 }
@@ -97,6 +99,7 @@ enum Reply {
 pub(super) struct FaultAndCommitCounts {
     pub(super) emptied: u64,
     pub(super) restored: u64,
+    pub(super) copied: u64,
     pub(super) undeclared: u64,
     pub(super) cut: u64,
     pub(super) moved: u64,
@@ -136,6 +139,7 @@ impl<'a> Simulation<'a> {
             incarnation: 0,
             disk: Saved::default(),
             record: Record::new(Membership::Empty, servers),
+            is_copy: false,
             copies: Vec::new(),
         };
         let mut simulation = Simulation {

@@ -79,6 +79,12 @@ impl Server {
         }
     }
 
+    /// Returns whether the server has so far logged a line that contains `text`.
+    pub(crate) fn has_logged(&mut self, text: &str) -> bool {
+        self.log.extend(self.lines.try_iter());
+        self.log.iter().any(|line| line.contains(text))
+    }
+
     pub(crate) fn pid(&self) -> u64 {
         self.child.id().into()
     }
@@ -152,6 +158,9 @@ impl Group {
         let folders =
             [0, 1, 2].map(|id| folder.path().join(id.to_string()).to_string_lossy().into_owned());
         let group = Group::start_on_folders(program, host, first_port, arguments, folders);
+        if program != "shardserver" {
+            group.init();
+        }
         group.wait_until_healthy();
         Group { _folder: Some(folder), ..group }
     }
@@ -207,14 +216,24 @@ impl Group {
         })
     }
 
-    /// Waits until all servers vote and have caught up, and returns the output of `kvctl status`.
-    pub(crate) fn wait_until_healthy(&self) -> String {
+    /// Calls `call` with the arguments with which `kvctl` reaches this group's servers.
+    fn with_target<T>(&self, call: impl FnOnce(&[&str]) -> T) -> T {
         let addresses = self.addresses();
         let mut target = vec!["--servers", &addresses];
         if let Some(flag) = self.arguments.iter().position(|argument| argument == "--tls") {
             target.extend(["--tls", &self.arguments[flag + 1]]);
         }
-        wait_until_healthy(&target)
+        call(&target)
+    }
+
+    /// Founds the group.
+    pub(crate) fn init(&self) {
+        self.with_target(init);
+    }
+
+    /// Waits until all servers vote and have caught up, and returns the output of `kvctl status`.
+    pub(crate) fn wait_until_healthy(&self) -> String {
+        self.with_target(wait_until_healthy)
     }
 
     /// Waits for a leader, and returns its index.
@@ -280,6 +299,20 @@ pub(crate) fn kvctl(arguments: &[&str]) -> Output {
     command_for_program("kvctl").args(arguments).output().expect("the program starts")
 }
 
+/// Runs `kvctl`, asserts that it fails, and returns its standard error.
+#[track_caller]
+pub(crate) fn kvctl_error(arguments: &[&str]) -> String {
+    let output = kvctl(arguments);
+    assert!(!output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stdout));
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+/// Founds the group that `kvctl` reaches with these arguments.
+pub(crate) fn init(target: &[&str]) {
+    let timeout = WAIT_MAX.as_secs().to_string();
+    assert_eq!(kvctl_output(&[target, &["--timeout", &timeout, "init"]].concat()), "founded");
+}
+
 /// Waits until `kvctl status` with these arguments succeeds, and returns the output of that run.
 pub(crate) fn wait_until_healthy(target: &[&str]) -> String {
     let mut report = String::new();
@@ -323,11 +356,7 @@ pub(crate) fn copy_directory(from: &Path, to: &Path) {
     if to.exists() {
         fs::remove_dir_all(to).expect("it can be removed");
     }
-    fs::create_dir_all(to).expect("the write succeeds");
-    for file in fs::read_dir(from).expect("it exists") {
-        let file = file.expect("it exists");
-        fs::copy(file.path(), to.join(file.file_name())).expect("the write succeeds");
-    }
+    torture::folder::copy(from, to).expect("the files can be copied");
 }
 
 /// Creates two independent certificate authorities, each with a certificate for `host`.

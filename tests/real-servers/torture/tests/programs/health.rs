@@ -11,7 +11,7 @@ use std::{
 use redis::Commands;
 
 use crate::harness::{
-    Group, Server, command_for_program, create_two_authorities, kvctl, kvctl_output,
+    Group, Server, command_for_program, create_two_authorities, init, kvctl, kvctl_output,
     random_loopback_host, tls_folder, wait_until_healthy,
 };
 
@@ -87,6 +87,7 @@ fn metrics_tell_how_full_a_store_is() {
     ]);
     let _server =
         Server::start(server.args(["--metrics", &metrics, "--store-bytes-max", &size.to_string()]));
+    init(&["--servers", &format!("{host}:7000")]);
     let client = redis::Client::open(format!("redis://{host}:8000"))
         .and_then(|client| client.get_connection());
     let () = client.expect("it exists").set("k", "v".repeat(size / 2)).expect("there is room");
@@ -146,6 +147,7 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
     ]));
     let ask =
         |args: &[&str]| kvctl_output(&[&["--servers", &address, "--tls", &own], args].concat());
+    ask(&["init"]);
     ask(&["put", "k", "v"]);
     assert_eq!(ask(&["get", "k"]), "v");
 }

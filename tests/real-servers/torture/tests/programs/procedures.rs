@@ -49,6 +49,7 @@ impl Cluster {
     fn with_flags(lab: Lab, host: &str, flags: &[&str]) -> Cluster {
         let mut cluster =
             Cluster::start_on(lab, host, flags, tempfile::tempdir().expect("a folder"));
+        cluster.groups[0].init();
         for (gid, shard) in (1..cluster.groups.len()).zip(SHARDS) {
             cluster.run(&["join", &gid.to_string(), &cluster.groups[gid].addresses()]);
             cluster.run(&["move", &shard.to_string(), &gid.to_string()]);
@@ -192,6 +193,7 @@ fn every_kind_of_server_recovers_from_every_failure_of_a_disk() {
             cluster.damage_server(number, &[], remove);
             let copy = backup.path().join(format!("{number}-0"));
             cluster.damage_server(number, &["--restored"], |to| copy_directory(&copy, to));
+            cluster.damage_server(number, &[], |to| copy_directory(&copy, to));
             cluster.lose_majority(number);
             cluster.check();
         }
@@ -208,7 +210,9 @@ fn a_group_continues_after_a_start_without_its_volumes() {
         (0..3).for_each(|id| fs::rename(group.folder(id), volume(id)).expect("it exists"));
         group.restart_all(&[]);
         match cluster.lab {
-            Lab::Three => assert_eq!(cluster.run(&["get", &key_in(0)]), ""),
+            Lab::Three => {
+                cluster.assert_fails(&["--timeout=2", "get", &key_in(0)], "original data")
+            }
             Lab::Four => cluster.wait_for_advice("Start its servers on those directories"),
         }
         let group = &mut cluster.groups[number];

@@ -1,9 +1,12 @@
 //! A server whose data directory is removed or replaced by an older copy catches up by itself, and
 //! no acknowledged write is lost.
 
-use std::fs;
+use std::{fs, path::Path};
 
-use crate::harness::{Group, Server, copy_directory, kvctl, kvctl_output, random_loopback_host};
+use crate::harness::{
+    Group, Server, copy_directory, in_both_labs, kvctl, kvctl_error, kvctl_output,
+    random_loopback_host,
+};
 
 /// A server's data directory is first emptied, and then replaced by a copy that is valid but out of
 /// date.
@@ -93,43 +96,73 @@ fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
         .for_each(|server| group.servers[server].wait_for_log("has all its data again"));
 }
 
-/// Server 0 loses a write that only it and server 1 have, because its directory is restored from a
-/// copy or its log is truncated. Server 0 must not help to elect server 2, which lacks the write,
-/// while server 1 is down.
-#[test]
-fn a_server_with_a_restored_or_truncated_log_waits_for_all_its_peers() {
-    for is_restored in [true, false] {
-        let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
-        let (addresses, backup) = (group.addresses(), tempfile::tempdir().expect("a folder"));
-        let folder = group.folder(0).to_owned();
-        kvctl_output(&["--servers", &addresses, "put", "key", "before"]);
+/// Server 0 loses a write that only it and server 1 have, because `damage` changes its directory.
+/// `damage` also gets a copy from before that write, and returns the server's flags. Server 0 must
+/// not help to elect server 2, which lacks the write, while server 1 is down. That must also hold
+/// after one more restart.
+fn assert_server_waits_for_all_peers(damage: impl Fn(&Path, &Path) -> &'static [&'static str]) {
+    in_both_labs(&[], |group, target| {
+        let run = |arguments: &[&str]| kvctl_output(&[target, arguments].concat());
+        let (folder, backup) = (group.folder(0).to_owned(), tempfile::tempdir().expect("a folder"));
+        run(&["put", "key", "before"]);
         group.wait_until_healthy();
         group.servers[2].kill();
         group.servers[0].signal("STOP");
         copy_directory(&folder, backup.path());
         group.servers[0].signal("CONT");
-        kvctl_output(&["--servers", &addresses, "put", "key", "acknowledged"]);
+        run(&["put", "key", "acknowledged"]);
         group.servers[0].terminate();
         group.servers[1].kill();
-        if is_restored {
-            fs::remove_dir_all(&folder).expect("it exists");
-            copy_directory(backup.path(), &folder);
-        } else {
-            let log = folder.join("log-00000001");
-            let bytes = fs::read(&log).expect("it exists");
-            let value = bytes
-                .windows(12)
-                .position(|window| window == b"acknowledged")
-                .expect("it was saved");
-            fs::write(&log, &bytes[..value]).expect("the write succeeds");
-        }
-        group.servers[0] =
-            Server::start(group.server_command(0).args(is_restored.then_some("--restored")));
+        let flags = damage(&folder, backup.path());
+        Server::start(group.server_command(0).args(flags)).terminate();
+        group.restart(0);
         group.restart(2);
-        let answer = kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]);
-        assert!(!answer.status.success(), "{}", String::from_utf8_lossy(&answer.stdout));
+        kvctl_error(&[target, &["--timeout", "3", "get", "key"]].concat());
         group.restart(1);
-        assert_eq!(kvctl_output(&["--servers", &addresses, "get", "key"]), "acknowledged");
+        assert_eq!(run(&["get", "key"]), "acknowledged");
         group.servers[0].wait_for_log("has all its data again");
-    }
+
+        // The directory is trusted again, so a restart waits for no dead peer.
+        group.servers[0].kill();
+        group.servers[1].kill();
+        group.restart(0);
+        assert_eq!(run(&["get", "key"]), "acknowledged");
+    });
+}
+
+#[test]
+fn a_server_on_a_copy_waits_for_all_its_peers() {
+    assert_server_waits_for_all_peers(|folder, backup| {
+        copy_directory(backup, folder);
+        &[]
+    });
+}
+
+#[test]
+fn a_server_whose_files_were_overwritten_with_a_copy_waits_for_all_its_peers() {
+    assert_server_waits_for_all_peers(|folder, backup| {
+        torture::folder::copy(backup, folder).expect("the files can be overwritten");
+        &[]
+    });
+}
+
+/// Without the file `origin`, the copy is as unnoticeable as a snapshot of the volume.
+#[test]
+fn a_server_that_is_told_that_it_was_restored_waits_for_all_its_peers() {
+    assert_server_waits_for_all_peers(|folder, backup| {
+        copy_directory(backup, folder);
+        fs::remove_file(folder.join("origin")).expect("it exists");
+        &["--restored"]
+    });
+}
+
+#[test]
+fn a_server_with_a_truncated_log_waits_for_all_its_peers() {
+    assert_server_waits_for_all_peers(|folder, _| {
+        let log = folder.join("log-00000001");
+        let bytes = fs::read(&log).expect("it exists");
+        let value = bytes.windows(12).position(|window| window == b"acknowledged");
+        fs::write(&log, &bytes[..value.expect("it was saved")]).expect("the write succeeds");
+        &[]
+    });
 }

@@ -67,6 +67,7 @@ fn idle_clients_cannot_use_up_the_file_descriptors() {
     server.args(["-c", "ulimit -n 200 && exec \"$0\" \"$@\""]).arg(kvserver).args(["--id", "0"]);
     server.args(["--peers", &address, "--redis", &redis, "--data"]).arg(folder.path());
     let mut server = Server::start(&mut server);
+    crate::harness::init(&["--servers", &address]);
     let mut client =
         redis::Client::open(format!("redis://{redis}")).and_then(|client| client.get_connection());
     let client = client.as_mut().expect("it exists");

@@ -12,6 +12,12 @@ const DISK_BACKUPS_MAX: usize = 8;
 /// How many servers move to a new machine in one run.
 const MOVES_MAX: usize = 3;
 
+impl SimulatedServer {
+    fn is_intact_member(&self) -> bool {
+        self.record.membership == Membership::Member && !self.is_copy
+    }
+}
+
 impl Simulation<'_> {
     /// Starts a server with the newest addresses. A replaced machine keeps its old list of peers.
     pub(super) fn start_server(&mut self, me: Address) {
@@ -22,8 +28,12 @@ impl Simulation<'_> {
             machine.peers.clone_from(&self.addresses);
         }
         let core = Core::new(machine.id, servers, machine.disk.clone(), seed, self.now);
-        machine.up =
-            Some((core, Recovery::new(machine.id, machine.record, self.rng.random(), false)));
+        let mut recovery = Recovery::new(machine.id, machine.record, self.rng.random(), false);
+        machine.is_copy &= !machine.record.membership.may_have_lost_data();
+        if machine.is_copy {
+            recovery.distrust_copy();
+        }
+        machine.up = Some((core, recovery));
         let incarnation = machine.incarnation;
         self.schedule(Time::ZERO, Event::Ask { server: me, incarnation });
     }
@@ -36,7 +46,10 @@ impl Simulation<'_> {
             if machine.copies.len() == DISK_BACKUPS_MAX {
                 machine.copies.swap_remove(self.rng.random_range(0..DISK_BACKUPS_MAX));
             }
-            machine.copies.push((machine.disk.clone(), machine.record));
+            // Even a snapshot of the volume would keep the evidence that the files are copies.
+            let record = machine.record;
+            let record = if machine.is_copy { record.marked_as_recovering() } else { record };
+            machine.copies.push((machine.disk.clone(), record));
         }
         let crashes = self.fault_occurs(1);
         if crashes {
@@ -50,7 +63,7 @@ impl Simulation<'_> {
     pub(super) fn make_random_change(&mut self) {
         let servers = self.machines.len();
         let me = *self.addresses.choose(&mut self.rng).expect("a group has servers");
-        match self.rng.random_range(0..17) {
+        match self.rng.random_range(0..20) {
             0 => self.machines[me].up = None,
             1 => self.wipe_disk(me),
             2 => self.restore_backup(me),
@@ -63,6 +76,8 @@ impl Simulation<'_> {
             }),
             10..=11 => self.side = (0..servers).map(|_| self.rng.random_range(0..2)).collect(),
             12..=13 => self.move_to_new_machine(me),
+            14..=15 => self.copy_backup_back(me),
+            16 => self.restore_whole_backup(),
             _ => self.side.fill(0),
         }
     }
@@ -72,14 +87,14 @@ impl Simulation<'_> {
     fn can_safely_lose_data(&self, me: Address) -> bool {
         let forgetful = self
             .other_machines(me)
-            .filter(|other| other.record.membership.may_have_lost_data())
+            .filter(|other| other.is_copy || other.record.membership.may_have_lost_data())
             .count();
         forgetful < self.addresses.len() / 2
     }
 
     fn replace_disk(&mut self, me: Address, disk: Saved, record: Record) {
         let machine = &mut self.machines[me];
-        (machine.up, machine.disk, machine.record) = (None, disk, record);
+        (machine.up, machine.disk, machine.record, machine.is_copy) = (None, disk, record, false);
         if self.rng.random() {
             self.start_server(me);
         }
@@ -112,7 +127,7 @@ impl Simulation<'_> {
         }
         self.counts.moved += 1;
         let (disk, record) = match self.random_backup(old).filter(|_| self.rng.random()) {
-            Some((disk, record)) => (disk, record.marked_as_recovering()),
+            Some(backup) => backup,
             None => (Saved::default(), Record::new(Membership::Empty, servers)),
         };
         let (id, peers, copies) = (self.machines[old].id, Vec::new(), Vec::new());
@@ -123,6 +138,7 @@ impl Simulation<'_> {
             incarnation: 0,
             disk,
             record,
+            is_copy: true,
             copies,
         });
         self.side.push(0);
@@ -153,11 +169,29 @@ impl Simulation<'_> {
         }
     }
 
+    /// Restores a backup of the server's disk by copying its files, which the server notices.
+    fn copy_backup_back(&mut self, me: Address) {
+        if let Some(backup) = self.random_backup(me).filter(|_| self.can_safely_lose_data(me)) {
+            self.counts.copied += 1;
+            let machine = &mut self.machines[me];
+            (machine.disk, machine.record) = backup;
+            (machine.up, machine.is_copy) = (None, true);
+        }
+    }
+
+    /// Stops all servers, and replaces their files with copies that are taken at that moment.
+    fn restore_whole_backup(&mut self) {
+        if self.addresses.iter().all(|&me| self.machines[me].is_intact_member()) {
+            for &me in &self.addresses {
+                (self.machines[me].up, self.machines[me].is_copy) = (None, true);
+            }
+        }
+    }
+
     /// Restores a backup of the server's disk without telling the server. No other fault happens
     /// until that server has caught up.
     fn restore_backup_silently(&mut self, me: Address) {
-        let are_intact =
-            self.other_machines(me).all(|other| other.record.membership == Membership::Member);
+        let are_intact = self.other_machines(me).all(SimulatedServer::is_intact_member);
         if let Some((disk, record)) =
             self.random_backup(me).filter(|_| are_intact && self.can_safely_lose_data(me))
         {
@@ -250,7 +284,8 @@ impl Simulation<'_> {
         let machine = &mut self.machines[me];
         let Some((_, recovery)) = &mut machine.up else { return };
         if let Some(record) = recovery.unsaved_record() {
-            machine.record = record;
+            machine.record = recovery.record_to_store(record);
+            machine.is_copy &= record.membership != Membership::Member;
             recovery.mark_record_saved(record);
         }
         if machine.record.membership == Membership::Member {

@@ -77,6 +77,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     }
     let mut ours = ServerGroup::new("kv", &arguments.server, out, SERVER_COUNT, None).await?;
     (0..SERVER_COUNT).try_for_each(|server| ours.start(server, &[]))?;
+    ours.found().await?;
     let addresses = (0..SERVER_COUNT)
         .map(|_| Ok((reserve_address()?, reserve_address()?)))
         .collect::<anyhow::Result<Vec<_>>>()?;

@@ -17,6 +17,7 @@ pub(crate) async fn measure_recovery_time(
 ) -> anyhow::Result<()> {
     let mut servers = ServerGroup::new("recovery", server, out, 1, None).await?;
     servers.start(0, &[])?;
+    servers.found().await?;
     println!(
         "| keys | MB on disk | restart time | restart time per million keys |\n| --- | --- | --- | --- |"
     );

@@ -55,6 +55,7 @@ pub(crate) async fn measure_longest_latencies(
     servers.redis = (0..SERVER_COUNT).map(|_| reserve_address()).collect::<anyhow::Result<_>>()?;
     servers.arguments.push(format!("--log-bytes-max={LOG_BYTES_MAX}"));
     (0..SERVER_COUNT).try_for_each(|server| servers.start(server, &[]))?;
+    servers.found().await?;
     servers.wait_until_recovered().await?;
     println!(
         "| keys | longest client wait during a snapshot \

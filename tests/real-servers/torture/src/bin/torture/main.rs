@@ -111,6 +111,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     let mut groups =
         cluster::prepare_groups(*lab, programs, out, (*seed, &recorder, since)).await?;
     groups.iter_mut().try_for_each(Nemesis::start_all)?;
+    groups[0].servers.found().await?;
     let config_lock = Arc::default();
     let moves = (*lab == 4).then(|| {
         let external_addresses =

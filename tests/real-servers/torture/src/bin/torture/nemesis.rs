@@ -1,7 +1,7 @@
 //! Injects the faults of the schedule, and repairs each one afterwards.
 
 use std::{
-    fs,
+    fs, io,
     path::PathBuf,
     sync::Arc,
     time::{Duration, Instant},
@@ -117,7 +117,7 @@ impl Nemesis {
     }
 
     /// Sets the offset of a server's wall clock, such as `+5h`.
-    fn set_clock(&self, server: usize, ahead: &str) -> std::io::Result<()> {
+    fn set_clock(&self, server: usize, ahead: &str) -> io::Result<()> {
         fs::write(self.clock_file(server), ahead)
     }
 
@@ -178,7 +178,11 @@ impl Nemesis {
             }
             Fault::DiskFull => self.fail_disk(server, "full").await?,
             Fault::SyncFails => self.fail_disk(server, "sync").await?,
-            Fault::Usurp => self.restart_leader_with_lagging_follower(server, step.lasts).await?,
+            Fault::Usurp => {
+                let leader = self.servers.leader().await.unwrap_or(server);
+                self.restart_with_lagging_follower(leader, step.lasts, || Ok(())).await?;
+            }
+            Fault::CopiedBack | Fault::CopiedOver => self.copy_old_files_back(server, step).await?,
             Fault::NewDisk => {
                 self.servers.wait_until_recovered().await?;
                 self.servers.kill(server)?;
@@ -237,22 +241,46 @@ impl Nemesis {
         self.servers.wait_until_recovered().await
     }
 
-    /// Injects `Fault::Usurp`. Cuts off one follower so that it falls behind, and then kills and
-    /// restarts the leader, which can now reach only that follower.
-    async fn restart_leader_with_lagging_follower(
+    /// Injects [`Fault::CopiedBack`] or [`Fault::CopiedOver`]. A server that trusted the old files
+    /// would form a majority with the lagging follower, and lose acknowledged writes.
+    async fn copy_old_files_back(&mut self, server: usize, step: Step) -> anyhow::Result<()> {
+        let data = self.servers.data_directory(server);
+        let backup = data.with_extension("backup");
+        self.servers.kill(server)?;
+        copy(&data, &backup)?;
+        self.start(server)?;
+        self.servers.wait_until_recovered().await?;
+        let restore = || {
+            if step.fault == Fault::CopiedBack {
+                fs::remove_dir_all(&data)?;
+            }
+            copy(&backup, &data)?;
+            fs::remove_dir_all(&backup)
+        };
+        self.restart_with_lagging_follower(server, step.lasts, restore).await?;
+        self.servers.wait_until_recovered().await
+    }
+
+    /// Cuts off one follower so that it falls behind. Then kills `server`, calls `while_down`, and
+    /// restarts `server`, which can now reach only that follower.
+    async fn restart_with_lagging_follower(
         &mut self,
-        mut leader: usize,
+        server: usize,
         lasts: Duration,
+        while_down: impl FnOnce() -> io::Result<()>,
     ) -> anyhow::Result<()> {
-        leader = self.servers.leader().await.unwrap_or(leader);
         let count = self.servers.count();
-        let (behind, ahead) = ((leader + 1) % count, (leader + 2) % count);
+        let (mut behind, mut ahead) = ((server + 1) % count, (server + 2) % count);
+        if self.servers.leader().await == Some(behind) {
+            (behind, ahead) = (ahead, behind);
+        }
         self.proxies.set_links_of_server(behind, LinkState::Cut);
         tokio::time::sleep(FOLLOWER_LAG).await;
-        self.servers.kill(leader)?;
+        self.servers.kill(server)?;
+        while_down()?;
         self.proxies.set_all_links(LinkState::Open);
         self.proxies.set_links_of_server(ahead, LinkState::Cut);
-        self.start(leader)?;
+        self.start(server)?;
         tokio::time::sleep(lasts + Duration::from_secs(1)).await;
         self.proxies.set_all_links(LinkState::Open);
         Ok(())

@@ -36,8 +36,14 @@ pub(crate) enum Fault {
     SyncFails,
     /// The server restarts with an empty disk.
     NewDisk,
-    /// The server restarts from an older copy of its data directory.
+    /// The server's data directory is swapped with an older one by renaming, and the server restarts
+    /// with `--restored`.
     OldCopy,
+    /// Like [`Fault::Usurp`], but any server restarts without a flag on older files, which are copied
+    /// into its emptied directory.
+    CopiedBack,
+    /// Like [`Fault::CopiedBack`], but the older files are copied over the present ones.
+    CopiedOver,
     /// Detects a leader that counts its own unsynced entries towards a majority. First one follower
     /// is cut off and falls behind. Then the leader is killed and restarted, the first follower is
     /// reconnected, and the other follower is cut off. The old leader and the first follower now
@@ -72,7 +78,7 @@ impl fmt::Display for Step {
 /// Returns the endless schedule for a seed.
 pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
     /// Each fault, with its relative frequency.
-    const WEIGHTED_FAULTS: [(Fault, u32); 12] = [
+    const WEIGHTED_FAULTS: [(Fault, u32); 14] = [
         (Fault::Kill, 8),
         (Fault::Usurp, 6),
         (Fault::KillAll, 2),
@@ -85,6 +91,8 @@ pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = St
         (Fault::SyncFails, 1),
         (Fault::NewDisk, 2),
         (Fault::OldCopy, 2),
+        (Fault::CopiedBack, 2),
+        (Fault::CopiedOver, 1),
     ];
     let mut rng = SmallRng::seed_from_u64(seed);
     std::iter::repeat_with(move || {
