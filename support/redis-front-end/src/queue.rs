@@ -14,7 +14,7 @@
 //!   clients add 30 MiB to those values in between.
 
 use std::{
-    collections::{HashSet, VecDeque},
+    collections::{HashMap, VecDeque},
     mem, vec,
 };
 
@@ -153,24 +153,31 @@ impl<'a> CommandQueue<'a> {
         }
     }
 
-    /// Returns how many of the first `count` commands return different values that are small enough
-    /// together, but at least 1. `execute` executes the batch that measures those values.
+    /// Returns how many of the first `count` commands return values that are small enough together,
+    /// but at least 1. `execute` executes the batch that measures those values.
     async fn count_with_small_reply<F: Future<Output = Result<Vec<Frame>, Frame>>>(
         &mut self,
         count: usize,
         execute: impl FnOnce(Batch) -> F,
     ) -> Result<usize, Frame> {
-        let (mut keys, mut steps, mut value_counts) = (HashSet::new(), Vec::new(), Vec::new());
+        let (mut added, mut steps, mut replies) = (HashMap::new(), Vec::new(), Vec::new());
         for command in self.commands.range_mut(..count) {
-            let own: Vec<String> = command.batch.steps.iter_mut().flat_map(returned_keys).collect();
-            if !own.iter().all(|key| keys.insert(key.clone())) {
-                break;
+            // A value may also contain whatever the earlier steps add to it.
+            let (mut values, mut growth) = (0, 0);
+            for step in &mut command.batch.steps {
+                for key in returned_keys(step) {
+                    (values, growth) = (values + 1, growth + added.get(&key).unwrap_or(&0));
+                    steps.push(Step::Length(key));
+                }
+                let bytes = step.added_bytes_max();
+                for key in step.keys_mut().into_iter().filter(|_| bytes > 0) {
+                    *added.entry(key.clone()).or_insert(0) += bytes;
+                }
             }
-            value_counts.push(own.len());
-            steps.extend(own.into_iter().map(Step::Length));
+            replies.push((values, growth));
         }
-        if steps.len() <= 1 || value_counts.len() <= 1 {
-            return Ok(value_counts.len().max(1));
+        if steps.len() <= 1 {
+            return Ok(count);
         }
         let routing_key = self.commands[0].batch.routing_key.clone();
         let answers = execute(Batch { routing_key, steps }).await?;
@@ -179,8 +186,8 @@ impl<'a> CommandQueue<'a> {
             _ => MERGED_BYTES_MAX,
         });
         let mut bytes = 0;
-        let fitting = value_counts.into_iter().take_while(|&values| {
-            bytes += lengths.by_ref().take(values).sum::<usize>();
+        let fitting = replies.into_iter().take_while(|&(values, growth)| {
+            bytes += growth + lengths.by_ref().take(values).sum::<usize>();
             bytes < MERGED_BYTES_MAX
         });
         Ok(fitting.count().max(1))

@@ -116,6 +116,14 @@ async fn a_large_value_is_returned_as_if_its_command_were_alone() {
     assert_eq!(batches, ["a large b", "large b"], "the last read must be repeated too");
 }
 
+/// The reply seems large, so the values are measured first.
+#[tokio::test(start_paused = true)]
+async fn a_key_that_is_read_repeatedly_does_not_split_a_pipeline() {
+    let write = format!("SET a {}", "v".repeat(2000));
+    let (_, batches) = run(&["GET b", &write].repeat(100)).await;
+    assert_eq!(batches.len(), 1);
+}
+
 #[tokio::test(start_paused = true)]
 async fn after_a_timeout_only_the_writes_of_that_batch_are_uncertain() {
     let (replies, batches) = run(&["SET stuck 1", "GET a", "SET b 1", "INFO x", "SET c 1"]).await;
