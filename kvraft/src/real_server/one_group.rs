@@ -1,15 +1,21 @@
 //! Keeps a wrong address in a list of servers from leading into another group. Two clusters may
 //! have the same name, so only the groups' random ids tell them apart.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use labrpc::{End, Service, tcp::Party};
 use raft::GroupReport;
 use tarpc::{context, server::Serve};
-use tokio::task::JoinHandle;
+use tokio::{task::JoinHandle, time::Instant};
 
 use super::founding;
+
+/// After this time a server is asked again, because another one may have taken its address.
+const ANSWER_LIFETIME: Duration = Duration::from_secs(10);
 
 /// The RPC with which `kvctl status` finds wrong addresses in a server's settings.
 #[tarpc::service]
@@ -59,15 +65,21 @@ enum Found {
 
 struct State {
     found: Vec<Found>,
+    /// When each address was last checked.
+    checked: Vec<Instant>,
     /// The id of the group for which the list stands, once that is known.
     id: Option<u64>,
 }
 
 impl State {
+    fn new(count: usize) -> State {
+        State { found: vec![Found::Nothing; count], checked: vec![Instant::now(); count], id: None }
+    }
+
     /// Records what was found at an address. Half of the addresses decide only if the others lead
     /// to no group, so that one of two listed servers may be down.
     fn record(&mut self, server: usize, found: Found) {
-        self.found[server] = found;
+        (self.found[server], self.checked[server]) = (found, Instant::now());
         let count = |wanted| self.found.iter().filter(|found| **found == wanted).count();
         let decides = |id: &u64| {
             let agreeing = count(Found::Group(*id));
@@ -95,7 +107,7 @@ impl State {
 impl OneGroup {
     /// Creates the list, whose endpoints connect as `party`.
     pub fn new(party: &Party, addresses: &[String]) -> OneGroup {
-        let state = State { found: vec![Found::Nothing; addresses.len()], id: None };
+        let state = State::new(addresses.len());
         OneGroup {
             addresses: addresses.into(),
             connections: addresses.iter().map(|address| party.end(address)).collect(),
@@ -135,7 +147,8 @@ impl OneGroup {
     async fn verify(self, server: usize) -> bool {
         let (is_member, is_decided) = {
             let state = self.lock();
-            (state.is_member(server), state.id.is_some())
+            let is_recent = state.checked[server].elapsed() < ANSWER_LIFETIME;
+            (is_recent && state.is_member(server), state.id.is_some())
         };
         if is_member {
             return true;
@@ -191,7 +204,7 @@ mod tests {
             (&[Group(7), Group(8)], None, &[]),
             (&[Group(7)], Some(7), &[]),
         ] {
-            let mut state = State { found: vec![Nothing; found.len()], id: None };
+            let mut state = State::new(found.len());
             found.iter().enumerate().for_each(|(server, found)| state.record(server, *found));
             assert_eq!((state.id, &*state.strangers()), (id, strangers), "{found:?}");
         }

@@ -67,13 +67,14 @@
 //!
 //! A directory notices that its files are copies, but not whether anything has happened since they
 //! were copied. Its server recovers like any other, and its peers count it as recovering, but it
-//! skips step 2. Otherwise a whole backup could never start.
+//! skips step 2. Otherwise a whole backup could never start. A peer that has never seen a term shows
+//! that this is not a whole backup, so step 2 then applies.
 //!
 //! Step 2 changes nothing. It only checks what the second case above assumes: that no majority has
 //! forgotten a decision. So the proof holds unchanged while at most half of the servers are copies
 //! or recovering. It also holds for the copies of one backup, taken while all servers were stopped,
 //! because they have forgotten nothing that was decided before the backup. From any other majority
-//! of copies, the group continues with the most complete surviving log.
+//! that includes copies, the group continues with the most complete surviving log.
 //!
 //! Until such a server has recovered, its disk keeps the evidence of the copy, and not the state
 //! *recovering*. After a crash it is therefore still a copy, whereas the copy of a server that was
@@ -543,7 +544,12 @@ impl Recovery {
             .iter()
             .filter(|answer| answer.record.membership.may_have_lost_data())
             .count();
-        let skips_step_2 = !is_recovering || self.is_copy || self.accepts_loss;
+        // A server on an empty directory stays in term 0 until it has passed step 2.
+        let has_empty_peer = core.current_term > 0
+            && second
+                .iter()
+                .any(|answer| answer.term == 0 && answer.record.membership.may_have_lost_data());
+        let skips_step_2 = !is_recovering || self.is_copy && !has_empty_peer || self.accepts_loss;
         if forgetful >= self.majority_size() && !skips_step_2 {
             self.is_lost = !self.may_follow_leader() || leader.is_none();
             return;

@@ -229,6 +229,21 @@ fn no_server_votes_when_a_majority_has_lost_data() {
 }
 
 #[test]
+fn a_copy_goes_on_beside_other_copies_but_not_beside_an_empty_server() {
+    let record = Record::new(Membership::Recovering, 3).with_group_id(GROUP_ID);
+    for (term, is_lost) in [(5, false), (0, true)] {
+        let mut server = ServerUnderTest::new(Membership::Member);
+        server.core.observe_term(5, Time::ZERO);
+        server.recovery.distrust_copy();
+        let recovering = Answer { record, ..member_answer(term, (0, 0)) };
+        (0..2)
+            .for_each(|_| server.deliver_answers([recovering, member_answer(5, (0, 0))].map(Some)));
+        assert_eq!(server.recovery.majority_has_lost_data(), is_lost);
+        assert_eq!(server.recovery.may_campaign(), !is_lost);
+    }
+}
+
+#[test]
 fn answers_from_another_group_are_not_counted() {
     let foreign = |identity| {
         Some(Answer {

@@ -6,7 +6,8 @@ use redis::Commands;
 use tempfile::TempDir;
 
 use crate::harness::{
-    Group, kvctl, kvctl_error, kvctl_output, random_loopback_host, wait_for_advice, wait_until,
+    Group, Server, kvctl, kvctl_error, kvctl_output, random_loopback_host, wait_for_advice,
+    wait_until,
 };
 
 fn start_empty(program: &'static str, host: &str) -> (Group, TempDir) {
@@ -54,7 +55,7 @@ fn init_needs_every_server_and_never_replaces_data() {
     let addresses = group.addresses();
     kvctl_output(&["--servers", &addresses, "put", "k", "v"]);
     group.wait_until_healthy();
-    group.servers.iter_mut().for_each(|server| server.kill());
+    group.servers.iter_mut().for_each(Server::kill);
     for id in 0..2 {
         fs::remove_dir_all(group.folder(id)).expect("it exists");
         group.restart(id);

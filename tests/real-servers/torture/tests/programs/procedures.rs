@@ -211,7 +211,7 @@ fn a_group_continues_after_a_start_without_its_volumes() {
         group.restart_all(&[]);
         match cluster.lab {
             Lab::Three => {
-                cluster.assert_fails(&["--timeout=2", "get", &key_in(0)], "original data")
+                cluster.assert_fails(&["--timeout=2", "get", &key_in(0)], "original data");
             }
             Lab::Four => cluster.wait_for_advice("Start its servers on those directories"),
         }
