@@ -1,7 +1,8 @@
 # Grades all submissions on four machines. Save it as .gitlab-ci.yml in a private staff project.
 # That project has this workspace at its root, policy.toml, and a folder `submissions` with one
 # folder per submission. Set LAB_HIDDEN_SEEDS to a comma-separated list of numbers, as a masked
-# variable without expansion.
+# variable without expansion. The sandbox needs runners with Landlock and Linux 5.19 or later. On
+# other runners, `grade-all` refuses to grade. If you trust the code, add --allow-missing-sandbox.
 stages:
   - grade
   - summary

@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, OpenOptions, Permissions},
     io::{self, ErrorKind},
-    os::unix::fs::PermissionsExt,
+    os::unix::fs::{MetadataExt, PermissionsExt, fchown},
     path::Path,
 };
 
@@ -22,9 +22,15 @@ pub(crate) fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-/// Like [`replace`], but only the owner may read the new file.
+/// Like [`replace`], but only the owner may read the new file. Root gives it to the owner of its
+/// folder, so that staff can read what a container has written into a mounted folder.
 pub(crate) fn replace_with_private_file(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    write_temporary_file(file, bytes, 0o600)?.persist(file)?;
+    let temporary = write_temporary_file(file, bytes, 0o600)?;
+    if let Some(Ok(folder)) = temporary.path().parent().map(fs::metadata) {
+        // Only root can do this.
+        fchown(temporary.as_file(), Some(folder.uid()), None).ok();
+    }
+    temporary.persist(file)?;
     Ok(())
 }
 

@@ -81,7 +81,7 @@ struct ChecksState {
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<(BrokenRule, Proof)>>,
     first_warning: OnceLock<BrokenRule>,
-    /// The message of the first warning about [`PERSISTED_BEFORE_ANSWERED`].
+    /// The message about the first server that has crashed without ever having saved its term.
     unsaved_state: OnceLock<String>,
     explainers: Mutex<Vec<PossibleCauseFn>>,
     advisers: Mutex<Vec<SkippedChecksFn>>,
@@ -111,6 +111,10 @@ impl Checks {
         let Some(found) = lock_ignoring_poison(&self.shared.invariants).observe(event) else {
             return;
         };
+        // The other warnings of this rule rely on the solution's own events.
+        if topic == Some("CRASH") && found.rule == PERSISTED_BEFORE_ANSWERED {
+            self.shared.unsaved_state.get_or_init(|| BrokenRule::from(found.clone()).message);
+        }
         if is_proof {
             self.fail(found.into(), Proof::SafetyViolation);
         } else {
@@ -269,9 +273,6 @@ impl Checks {
     /// Stores the violation as a warning if it is the first, and fails a strict run.
     fn warn(&self, found: BrokenRule) {
         self.shared.first_warning.get_or_init(|| found.clone());
-        if found.rule == PERSISTED_BEFORE_ANSWERED {
-            self.shared.unsaved_state.get_or_init(|| found.message.clone());
-        }
         if self.shared.strict {
             let proof = Proof::Warning(found.rule);
             self.fail(found, proof);

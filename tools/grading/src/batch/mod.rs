@@ -69,7 +69,7 @@ fn grade_all_with_command(
     earlier: Option<PathBuf>,
 ) -> io::Result<u8> {
     options::Batch::new(options).map_or_else(report_usage_error, |mut batch| {
-        outdated::move_outdated_results(&batch)?;
+        outdated::move_outdated_results(&batch, !options.merge.is_empty())?;
         batch.check_overrides()?;
         merge::merge(&batch, &options.merge)?;
         create_runtime()?.block_on(workers::grade_remaining_submissions(&batch, command, earlier))

@@ -174,7 +174,7 @@ pub(super) struct Batch {
     pub(super) allow_missing_sandbox: bool,
     /// The text of the policy and the hidden seeds. Empty if there are none.
     pub(super) rules: Vec<u8>,
-    has_hidden_seeds: bool,
+    pub(super) has_hidden_seeds: bool,
     /// The penalty per late day, as a percentage of the points.
     pub(super) late_percent: f64,
     /// The students, if staff have given their list.
@@ -248,6 +248,11 @@ impl Batch {
             cache,
             _lock: lock,
         })
+    }
+
+    /// Fails if this machine may not grade, because it has no sandbox.
+    pub(super) fn require_sandbox(&self) -> io::Result<()> {
+        if self.allow_missing_sandbox { Ok(()) } else { crate::sandbox::require_sandbox() }
     }
 
     /// Writes a file that students do not get. It may quote a hidden seed or contain a hash of one,

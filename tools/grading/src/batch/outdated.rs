@@ -3,7 +3,9 @@
 
 use std::{
     collections::HashSet,
-    fs, io,
+    fs::{self, Permissions},
+    io,
+    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
 
@@ -20,23 +22,36 @@ use super::{
 /// some, which is laid out like the output folder.
 const OUTDATED_FOLDER: &str = "outdated";
 
-/// Moves the reports of submissions that are gone or have to be graded again, and the students'
-/// tables if there is no class list. Reports of other shards are left to those shards.
-pub(super) fn move_outdated_results(batch: &Batch) -> io::Result<()> {
+/// Moves the reports of submissions that are gone or have to be graded again. The students' tables
+/// move with them, or if there is no class list. Reports of other shards are left to those shards.
+///
+/// # Errors
+/// Moves nothing if this machine could not grade again, unless `will_merge` brings other grades.
+pub(super) fn move_outdated_results(batch: &Batch, will_merge: bool) -> io::Result<()> {
     let _lock = lock_shared_files(&batch.out)?;
     let known: HashSet<&PathBuf> = batch.submissions.iter().map(|one| &one.out).collect();
     let folders = entries_of(&batch.out.join(GRADED_FOLDER));
     let gone = folders.filter(|folder| !known.contains(folder) && has_reports(folder));
     let ours = batch.submissions.iter().filter(|one| one.ours && one.out.exists());
     let changed = ours.filter(|one| !has_current_reports(batch, one)).map(|one| one.out.clone());
-    let tables = STUDENT_TABLES.iter().map(|name| batch.out.join(name));
-    let tables = tables.filter(|file| batch.class.is_none() && is_our_file(file));
-    let outdated = gone.chain(changed).chain(tables).unique().collect_vec();
+    let changed = changed.collect_vec();
+    if !changed.is_empty() && !will_merge {
+        batch.require_sandbox()?;
+    }
+    let mut outdated = gone.chain(changed).unique().collect_vec();
+    if batch.class.is_none() || !outdated.is_empty() {
+        let tables = STUDENT_TABLES.iter().map(|name| batch.out.join(name));
+        outdated.extend(tables.filter(|file| is_our_file(file)));
+    }
     if outdated.is_empty() {
         return Ok(());
     }
     let folder = next_numbered_folder(&batch.out.join(OUTDATED_FOLDER));
     fs::create_dir_all(folder.join(GRADED_FOLDER))?;
+    if batch.has_hidden_seeds {
+        // A report keeps its permissions, which may let everybody read those seeds.
+        fs::set_permissions(&folder, Permissions::from_mode(0o700))?;
+    }
     for path in &outdated {
         let inner = path.strip_prefix(&batch.out).map_err(io::Error::other)?;
         // A file system that ignores letter case may have listed a folder under two names.

@@ -57,8 +57,8 @@ pub(super) async fn grade_remaining_submissions(
         |&one: &usize| batch.submissions[one].ours && rows[one].state != State::Superseded;
     let ours = || (0..rows.len()).filter(is_ours);
     let left: VecDeque<usize> = ours().filter(|&one| !child::is_final(&rows[one].grade)).collect();
-    if !left.is_empty() && !batch.allow_missing_sandbox {
-        crate::sandbox::require_sandbox()?;
+    if !left.is_empty() {
+        batch.require_sandbox()?;
     }
     let before = ours().count() - left.len();
     let slots: Vec<BuildSlot> = left

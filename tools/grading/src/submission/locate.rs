@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use anyhow::{Result, bail};
+use anyhow::{Result, ensure};
 use handout::Lab;
 use itertools::Itertools;
 use sha2::{Digest, Sha256};
@@ -117,13 +117,23 @@ pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<UnpackedArchive>
     Ok(unpacked.into_iter().exactly_one().ok())
 }
 
-/// Returns a note for each archive beside the sources whose format is not supported.
-pub(super) fn unsupported_archive_notes(dir: &Path) -> Vec<String> {
-    let note = |path: &PathBuf| {
-        format!("{}: ignored, because only zip and tar archives can be opened", path.display())
-    };
-    let archives = find_archives_beside_sources(dir, Support::Unreadable);
-    archives.iter().filter(|_| has_code(dir)).map(note).collect()
+/// Returns a note for each archive beside the sources that cannot be opened. It may be unrelated,
+/// such as a large archive of logs, so it does not keep the sources from being graded.
+pub(super) fn unopened_archive_notes(dir: &Path) -> Vec<String> {
+    if !has_code(dir) {
+        return Vec::new();
+    }
+    let unsupported = find_archives_beside_sources(dir, Support::Unreadable).into_iter();
+    let unsupported =
+        unsupported.map(|path| (path, "only zip and tar archives can be opened".to_owned()));
+    let failed =
+        find_archives_beside_sources(dir, Support::Readable).into_iter().filter_map(|path| {
+            let error = archive::unpack(&dir.join(&path)).err()?;
+            Some((path, format!("it cannot be opened ({error:#})")))
+        });
+    let note =
+        |(path, why): (PathBuf, String)| format!("{}: ignored, because {why}", path.display());
+    unsupported.chain(failed).map(note).collect()
 }
 
 /// Returns the archives in `dir`, relative to it and with the least deeply nested ones first.
@@ -155,16 +165,14 @@ fn find_archives_beside_sources(dir: &Path, support: Support) -> Vec<PathBuf> {
     archives.filter(|path| !is_left_over(path)).take(INNER_ARCHIVES_MAX).collect()
 }
 
-/// Fails if an archive in `dir` has a source file that `dir` lacks, or cannot be unpacked.
+/// Fails if an archive in `dir` has a source file that `dir` lacks.
 fn reject_archives_with_other_sources(dir: &Path) -> Result<()> {
     for path in find_archives_beside_sources(dir, Support::Readable) {
-        let problem = match archive::unpack(&dir.join(&path)) {
-            Ok(inner) if source_hashes(inner.path()).is_subset(&source_hashes(dir)) => continue,
-            Ok(_) => "contains other sources".to_owned(),
-            Err(error) => format!("cannot be opened ({error:#})"),
-        };
-        bail!(
-            "there are sources and also an archive that {problem}, so hand in only one of them: {}",
+        let Ok(inner) = archive::unpack(&dir.join(&path)) else { continue };
+        ensure!(
+            source_hashes(inner.path()).is_subset(&source_hashes(dir)),
+            "there are sources and also an archive that contains other sources, so hand in only \
+             one of them: {}",
             path.display()
         );
     }

@@ -75,10 +75,6 @@ impl Submission {
         // If there are several workspaces, we cannot tell which is meant, so none is graded.
         let workspaces = find_workspaces(dir);
         let root = if let [only] = workspaces.as_slice() { only.clone() } else { dir.to_owned() };
-        let inner = root.strip_prefix(dir).ok().filter(|inner| !inner.as_os_str().is_empty());
-        let note = inner.map(|inner| {
-            format!("the workspace is the folder {} of the submission", inner.display())
-        });
         let mut found = Self {
             present: Vec::new(),
             course_labs: course::offered_labs(&root),
@@ -90,7 +86,7 @@ impl Submission {
             given: Vec::new(),
             build_risks: Vec::new(),
             replaced_labs: Vec::new(),
-            notes: note.into_iter().chain(locate::unsupported_archive_notes(dir)).collect(),
+            notes: locate::unopened_archive_notes(dir),
         };
         found.present = found.labs_with_sources();
         found

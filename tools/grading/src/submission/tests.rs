@@ -219,7 +219,11 @@ fn an_archive_with_other_sources_is_a_conflict() {
     assert_eq!(conflict(library, "lab-2A.tar", (library, "old\n")), None);
     assert_eq!(conflict(library, "report.tar", ("report.pdf", "")), None);
     assert_eq!(conflict(library, "hand-in/lab-2A.tar", new), None);
-    assert!(unpack_inner_archive(folder(&[new, ("damaged.zip", "PK")]).path()).is_err());
+    assert_eq!(conflict(library, "tools/grading/given.tar", new), None);
+    let damaged = folder(&[new, ("logs.zip", "PK")]);
+    assert!(unpack_inner_archive(damaged.path()).is_ok_and(|inner| inner.is_none()));
+    let notes = Submission::find(damaged.path()).notes;
+    assert!(notes[0].starts_with("logs.zip: ignored, because it cannot be opened"), "{notes:?}");
     let notes = Submission::find(folder(&[new, ("new.7z", "")]).path()).notes;
     assert_eq!(notes, ["new.7z: ignored, because only zip and tar archives can be opened"]);
 }

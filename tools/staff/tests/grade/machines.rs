@@ -243,6 +243,12 @@ fn a_class_is_graded_without_a_sandbox_only_on_request() {
         let said = stdout_and_stderr(&output);
         assert!(output.status.code() == Some(code) && said.contains(expected), "{said}");
     }
+    // A machine that cannot grade again leaves the earlier results alone.
+    let summary = || fs::read(rig.reports_folder().join("summary.csv")).expect("it was written");
+    let before = summary();
+    let output = machine.run_and_capture_output(plain.env("LAB_HIDDEN_SEEDS", "123456"));
+    assert_eq!(output.status.code(), Some(5), "{}", stdout_and_stderr(&output));
+    assert!(summary() == before && !rig.reports_folder().join("outdated").exists());
 }
 
 /// The policy stops the build at once, which is after the point at which a submission is refused.
