@@ -21,7 +21,7 @@ const MOMENTS: u32 = 20;
 const LABS: [(&str, &str, &str); 3] = [
     ("2", "2A", "TestInitialElection2A"),
     ("3", "3A", "TestBasic3A"),
-    ("kvraft1", "kvraft1", "TestBasic4A"),
+    ("kvraft1", "kvraft1", "TestBasic4B"),
 ];
 
 /// The verb of the target that is interrupted, and the signal. They are used in turn.
