@@ -121,7 +121,7 @@ async fn a_large_value_is_returned_as_if_its_command_were_alone() {
 async fn a_key_that_is_read_repeatedly_does_not_split_a_pipeline() {
     let write = format!("SET a {}", "v".repeat(2000));
     let (_, batches) = run(&["GET b", &write].repeat(100)).await;
-    assert_eq!(batches.len(), 1);
+    assert_eq!(batches.len(), 2, "one for what the first read returns, and one for all the rest");
 }
 
 #[tokio::test(start_paused = true)]
