@@ -173,7 +173,8 @@ fn a_workspace_in_a_subfolder_is_found() {
     let dir = folder(&[("ada-main/raft/src/lib.rs", "mine"), ("__MACOSX/junk", "")]);
     let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1);
-    assert!(found.notes[0].contains("ada-main"), "{:?}", found.notes);
+    assert_eq!(found.root, dir.path().join("ada-main"));
+    assert!(found.notes.is_empty(), "staff need not review such a submission: {:?}", found.notes);
 }
 
 /// An archive inside a folder is found, because learning platforms export a folder for each
