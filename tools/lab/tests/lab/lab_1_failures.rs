@@ -172,7 +172,9 @@ fn the_report_ends_with_the_prints_of_processes_that_have_exited_and_promises_no
             "last prints (the rest is in ",
             "coordinator: listening",
             "last events:",
-            "worker 3: PROC exits",
+            // The workers exit in any order, and only the last two fit.
+            " worker ",
+            ": PROC exits",
             "coordinator: PRINT done",
             "coordinator: PROC exits (exit status: 0)",
             "run again: make test-1 TEST=",
