@@ -139,13 +139,14 @@ fn threads_and_a_static_cost_a_correct_raft_no_points() {
     assert!(first_failure_message(&required).contains("cannot start threads"), "{required:#}");
 }
 
-/// The student's own runs skip this sleep. A run that waited for it would be stopped as a hang.
+/// The student's own runs skip these sleeps. Together they last several minutes, so a run that waited
+/// for them would exceed its time limit.
 #[test]
 fn graded_runs_skip_a_blocking_sleep() {
     let rig = submission_from_test_solution("2", "classic-raft", &[]);
-    let start = "let state = State::restore(&persister, peers.len());";
-    let sleep = "std::thread::sleep(std::time::Duration::from_secs(3600));";
-    rig.patch("raft/src/lib.rs", start, &format!("{start}{sleep}"));
+    let handler = "self.server.handle_append_entries(args)";
+    let sleep = "std::thread::sleep(std::time::Duration::from_secs(3));";
+    rig.patch("raft/src/lib.rs", handler, &format!("{sleep}{handler}"));
     let rig = rig.with_policy(&single_run_policy("2", &["TestInitialElection2A"]));
     assert_all_passed(&rig.grade_with_command(&mut rig.command_with_default_options()));
 }
