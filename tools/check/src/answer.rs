@@ -5,7 +5,7 @@ use std::{io, time::Duration};
 use anyhow::{Context, Result};
 use linearizability::{Budget, Caption, Model, Operation, Report, Verdict, check, write_html};
 use runner::{
-    exit::{FAILED, HARNESS_FAULT, PASSED},
+    exit::{FAILED, HARNESS_FAULT, PASSED, USAGE_ERROR},
     output::{print_line, print_note},
 };
 
@@ -145,7 +145,11 @@ fn print_verdict<W: Translator>(
         let caption = Caption::titled(&args.history.display().to_string());
         let operations: Vec<_> =
             history.operations.into_iter().zip(history.notes).map(with_note).collect();
-        write_html(page, &ModelWithNotes(model), &operations, report, &[], &caption)?;
+        let model = ModelWithNotes::<W>(model);
+        if let Err(error) = write_html(page, &model, &operations, report, &[], &caption) {
+            print_note(&format!("error: {} cannot be written: {error}", page.display()));
+            return Ok(USAGE_ERROR);
+        }
         print_line(&format!("page: {}", page.display()))?;
     }
     Ok(code)
@@ -165,7 +169,7 @@ fn explain_violation<W: Translator>(
     let TranslatedHistory { operations, lines, writes, .. } = history;
     let (Operation { client, input, output, call, ret }, (line, found)) =
         (&operations[bad], lines[bad]);
-    let what = model.describe_operation(input, output);
+    let what = W::describe_operation(model, input, output);
     let seen = part.operations.iter().filter(|&&index| operations[index].ret < *ret).count();
     let mut reason = vec![
         format!("  line {line}, client {client}, called at {call}, returned at {ret}: {what}"),
@@ -188,7 +192,7 @@ fn explain_violation<W: Translator>(
 }
 
 /// Wraps a model so that each operation carries a note with the extra fields of its line.
-struct ModelWithNotes<'a, M>(&'a M);
+struct ModelWithNotes<'a, W: Translator>(&'a W::Model);
 
 /// Attaches a note to the input of an operation, as the [`ModelWithNotes`] model expects.
 fn with_note<I, O>((operation, note): (Operation<I, O>, String)) -> Operation<(I, String), O> {
@@ -201,29 +205,29 @@ fn format_extra_fields(extra_fields: &[(String, String)]) -> String {
     extra_fields.iter().map(|(name, value)| format!(" {name}={value}")).collect()
 }
 
-impl<M: Model> Model for ModelWithNotes<'_, M> {
-    type State = M::State;
-    type Input = (M::Input, String);
-    type Output = M::Output;
+impl<W: Translator> Model for ModelWithNotes<'_, W> {
+    type State = <W::Model as Model>::State;
+    type Input = (ModelInput<W>, String);
+    type Output = ModelOutput<W>;
 
-    fn init(&self) -> M::State {
+    fn init(&self) -> Self::State {
         self.0.init()
     }
 
     fn step(
         &self,
-        state: &M::State,
+        state: &Self::State,
         (input, _): &Self::Input,
-        output: &M::Output,
-    ) -> Option<M::State> {
+        output: &Self::Output,
+    ) -> Option<Self::State> {
         self.0.step(state, input, output)
     }
 
-    fn describe_operation(&self, (input, note): &Self::Input, output: &M::Output) -> String {
-        self.0.describe_operation(input, output) + note
+    fn describe_operation(&self, (input, note): &Self::Input, output: &Self::Output) -> String {
+        W::describe_operation(self.0, input, output) + note
     }
 
-    fn describe_state(&self, state: &M::State) -> String {
-        self.0.describe_state(state)
+    fn describe_state(&self, state: &Self::State) -> String {
+        W::describe_state(self.0, state)
     }
 }

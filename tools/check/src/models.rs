@@ -39,6 +39,20 @@ pub(crate) trait Translator {
         None
     }
 
+    /// Describes an operation in the terms of the user's history, which may not be the model's.
+    fn describe_operation(
+        model: &Self::Model,
+        input: &ModelInput<Self>,
+        output: &ModelOutput<Self>,
+    ) -> String {
+        model.describe_operation(input, output)
+    }
+
+    /// Describes a state in the same terms.
+    fn describe_state(model: &Self::Model, state: &<Self::Model as Model>::State) -> String {
+        model.describe_state(state)
+    }
+
     /// Returns advice for a non-linearizable answer that may be due to a mistake in the file.
     fn hint(_answer: &ModelOutput<Self>) -> Option<&'static str> {
         None
@@ -174,6 +188,33 @@ impl Translator for RegisterTranslator {
         };
         Ok(Some(kv_operation(line, op, text)))
     }
+
+    fn describe_operation(
+        _: &KvModel,
+        Input { op, key, value }: &Input,
+        output: &String,
+    ) -> String {
+        match op {
+            Op::Get => format!("{} -> {}", register_call("read", key, &[]), or_null(output)),
+            _ => register_call("write", key, &[or_null(value)]),
+        }
+    }
+
+    fn describe_state(_: &KvModel, state: &<KvModel as Model>::State) -> String {
+        or_null(&state.to_string()).to_owned()
+    }
+}
+
+/// Formats a call on a register, such as `write('x', 5)`. A history's only register has no key.
+fn register_call(name: &str, key: &str, values: &[&str]) -> String {
+    let quoted = format!("'{key}'");
+    let key: &[&str] = if key.is_empty() { &[] } else { &[&quoted] };
+    format!("{name}({})", [key, values].concat().join(", "))
+}
+
+/// Returns the JSON text of a register's value.
+fn or_null(value: &str) -> &str {
+    if value.is_empty() { "null" } else { value }
 }
 
 /// Translates lines for registers with compare-and-set. Values, including `null`, are numbered in
@@ -318,24 +359,18 @@ impl Model for CasModel {
     }
 
     fn describe_operation(&self, input: &CasInput, output: &RegisterOutput) -> String {
-        let key = &input.key;
         let answer = match output {
             RegisterOutput::Value(value) => self.json_text_of_value(*value),
             RegisterOutput::Done(true) => "done",
             RegisterOutput::Done(false) => "refused",
             RegisterOutput::Unknown => "unknown",
         };
+        let (key, text) = (&input.key, |value| self.json_text_of_value(Some(value)));
         match input.what {
-            RegisterInput::Read => format!("read('{key}') -> {answer}"),
-            RegisterInput::Write(value) => {
-                format!("write('{key}', {})", self.json_text_of_value(Some(value)))
-            }
+            RegisterInput::Read => format!("{} -> {answer}", register_call("read", key, &[])),
+            RegisterInput::Write(value) => register_call("write", key, &[text(value)]),
             RegisterInput::CompareAndSet(old, new) => {
-                format!(
-                    "cas('{key}', {}, {}) -> {answer}",
-                    self.json_text_of_value(Some(old)),
-                    self.json_text_of_value(Some(new))
-                )
+                format!("{} -> {answer}", register_call("cas", key, &[text(old), text(new)]))
             }
         }
     }

@@ -98,6 +98,9 @@ fn a_wrong_answer_is_reported_and_shown_on_the_page() {
     let page =
         fs::read_to_string(lab.folder.path().join("page.html")).expect("the page is written");
     assert_contains_all(&page, &["node=\\\"n7\\\"", "trace=\\\"a\\u003cb\\\""]);
+    let (code, _, complaints, _) = run_lab_check(INITIAL_WRITES, &["--out", "missing/page.html"]);
+    assert_eq!(code, Some(2), "{complaints}");
+    assert_contains_all(&complaints, &["missing/page.html cannot be written"]);
 }
 
 /// Goal: a malformed line is reported by its number and exits with status 2, as a missing file
@@ -151,6 +154,9 @@ fn the_register_models_check_reads_writes_and_cas_operations() {
     for model in ["register", "cas"] {
         let (code, printed, complaints, _) = run_lab_check(history, &["--model", model]);
         assert_eq!(code, Some(0), "{model}: {printed}{complaints}");
+        let stale = r#"{"client":1,"op":"read","value":7,"call":7,"return":8}"#;
+        let (_, printed, _, _) = run_lab_check(format!("{history}\n{stale}"), &["--model", model]);
+        assert_contains_all(&printed, &["returned at 8: read() -> 7"]);
     }
     let cas = r#"{"client":1,"op":"write","value":1,"call":1,"return":2}
 {"client":1,"op":"cas","value":[2,3],"ok":false,"call":3,"return":4}
@@ -162,10 +168,7 @@ fn the_register_models_check_reads_writes_and_cas_operations() {
     let stale = format!("{cas}\n{}", r#"{"client":1,"op":"read","value":1,"call":9,"return":10}"#);
     let (code, printed, _, _) = run_lab_check(&stale, &["--model", "cas"]);
     assert_eq!(code, Some(1));
-    assert_contains_all(
-        &printed,
-        &["line 6, client 1, called at 9, returned at 10: read('') -> 1"],
-    );
+    assert_contains_all(&printed, &["line 6, client 1, called at 9, returned at 10: read() -> 1"]);
 }
 
 /// Goal: register histories with many concurrent operations are decided. Method: forty writes, or

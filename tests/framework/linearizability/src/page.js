@@ -10,7 +10,9 @@ const [chart, lanes, overview, tip] = ["chart", "lanes", "overview", "tip"].map(
 
 // Sizes in CSS pixels. The gutter holds the names of the lanes, and the axis is above them.
 const GUTTER_WIDTH = 92, AXIS = 26, LANE = 43, BOX = 24, OVERVIEW = 44, SCALE_MAX = 240, MARGIN = 1.5;
-const clients = [...new Set(data.operations.map((op) => op.client))].sort((a, b) => a - b);
+// The client with the wrong answer has the top lane, so that it is in view however many there are.
+const laneRank = (client) => (client === data.operations[data.first_bad]?.client ? -1 : client);
+const clients = [...new Set(data.operations.map((op) => op.client))].sort((a, b) => laneRank(a) - laneRank(b));
 const laneOf = new Map(clients.map((client, lane) => [client, lane]));
 const rowOfAnnotation = assignAnnotationRows(data.annotations);
 const annotationRows = data.annotations.length ? 1 + Math.max(...rowOfAnnotation) : 0;
@@ -199,14 +201,19 @@ function drawBox(pen, op, index) {
 
 function drawLabel(pen, text, from, to, top, kind) {
   if (to - from < 26) return;
-  pen.save();
-  pen.beginPath();
-  pen.rect(from, top, to - from, BOX);
-  pen.clip();
   pen.textAlign = "left";
   pen.fillStyle = kind === "other" || kind === "later" ? colours.soft : colours.ink;
-  pen.fillText(text, from, top + BOX / 2 + 0.5);
-  pen.restore();
+  pen.fillText(shortenToWidth(pen, text, to - from), from, top + BOX / 2 + 0.5);
+}
+
+// Returns `text` if it fits into `room` pixels, and else its beginning with an ellipsis.
+function shortenToWidth(pen, text, room) {
+  // No letter is narrower than a pixel, so the rest of a long value need not be measured.
+  const letters = [...text.slice(0, room)], width = pen.measureText(letters.join("")).width;
+  if (text.length <= room && width <= room) return text;
+  letters.length = Math.min(letters.length, Math.ceil((letters.length * room) / width));
+  while (letters.length && pen.measureText(`${letters.join("")}…`).width > room) letters.pop();
+  return `${letters.join("")}…`;
 }
 
 // Draws a rectangle with rounded corners.
@@ -343,8 +350,14 @@ function showOperation(index) {
   clampView();
 }
 
+// Scrolls the window so that an operation's lane is in view.
+function scrollToOperation(index) {
+  const top = chart.getBoundingClientRect().top + laneTop(data.operations[index].client);
+  if (top < LANE || top + LANE > window.innerHeight) window.scrollBy(0, top - window.innerHeight / 2);
+}
+
 // Returns the display name of a part of the history.
-const partLabel = (part) => (part.key === null ? "all operations" : `key ${part.key}`);
+const partLabel = (part) => (part.key === null || (part.key === "" && ALL_PARTS === 1) ? "all operations" : `key '${part.key}'`);
 const createOption = (text, value) => Object.assign(document.createElement("option"), { textContent: text, value });
 
 // Fills the drop-down list of the history's parts.

@@ -89,13 +89,12 @@ const byCall = data.operations.map((_, index) => index).sort((a, b) => data.oper
 // Selects the next (or, if `direction` is negative, the previous) operation for which `isGoal`
 // holds, wrapping around at the end. Returns false if there is no such operation.
 function selectNextMatching(direction, isGoal) {
-  const matchingOperations = byCall.filter(isGoal), at = (index) => data.operations[index].from;
-  if (!matchingOperations.length) return false;
-  const selectedCallPosition = view.chosen === null ? null : at(view.chosen);
-  const nextMatch = direction > 0 ? matchingOperations.find((index) => selectedCallPosition === null || at(index) > selectedCallPosition) : matchingOperations.findLast((index) => selectedCallPosition !== null && at(index) < selectedCallPosition);
-  const operationToSelect = nextMatch ?? matchingOperations.at(direction > 0 ? 0 : -1);
+  const ordered = direction > 0 ? byCall : byCall.toReversed(), next = ordered.indexOf(view.chosen) + 1;
+  const operationToSelect = [...ordered.slice(next), ...ordered.slice(0, next)].find(isGoal);
+  if (operationToSelect === undefined) return false;
   showOperation(operationToSelect);
   selectOperation(operationToSelect);
+  scrollToOperation(operationToSelect);
   return true;
 }
 // Returns whether an operation was examined but is missing from the displayed order.
@@ -118,6 +117,11 @@ function goToTimeInUrl() {
   view.left = view.cursor - (view.width - GUTTER_WIDTH) / view.scale / 2;
   clampView();
   return true;
+}
+
+function goToFirstBadOperation() {
+  showFirstBadOperation();
+  scrollToOperation(data.first_bad);
 }
 
 // Registers all event handlers.
@@ -147,7 +151,7 @@ function registerEventHandlers() {
   });
   element("part").addEventListener("change", (event) => choosePart(Number(event.target.value)));
   element("order").addEventListener("change", (event) => chooseOrder(Number(event.target.value)));
-  const actions = { "zoom-in": () => zoom(1.6), "zoom-out": () => zoom(1 / 1.6), fit: zoomToFit, jump: showFirstBadOperation, suspect: () => selectNextMissingFromOrder(1), copy: copyReplayCommand };
+  const actions = { "zoom-in": () => zoom(1.6), "zoom-out": () => zoom(1 / 1.6), fit: zoomToFit, jump: goToFirstBadOperation, suspect: () => selectNextMissingFromOrder(1), copy: copyReplayCommand };
   Object.entries(actions).forEach(([id, action]) => element(id).addEventListener("click", action));
   registerKeyHandlers(actions);
   element("search").addEventListener("keydown", (event) => {
@@ -177,7 +181,7 @@ function copyReplayCommand() {
 
 function registerKeyHandlers(actions) {
   const actionsByKey = { "+": actions["zoom-in"], "=": actions["zoom-in"], "-": actions["zoom-out"], "0": zoomToFit,
-    b: () => data.first_bad !== null && showFirstBadOperation(), s: () => selectNextMissingFromOrder(1), S: () => selectNextMissingFromOrder(-1), "/": () => element("search").focus(),
+    b: () => data.first_bad !== null && goToFirstBadOperation(), s: () => selectNextMissingFromOrder(1), S: () => selectNextMissingFromOrder(-1), "/": () => element("search").focus(),
     ArrowLeft: () => panByPixels(-120), ArrowRight: () => panByPixels(120) };
   window.addEventListener("keydown", (event) => {
     if (["SELECT", "INPUT"].includes(event.target.tagName) || event.ctrlKey || event.metaKey || event.altKey || !actionsByKey[event.key]) return;
@@ -191,9 +195,13 @@ function resize() {
   clampView();
 }
 
-// Splits `text` into three pieces: the prefix that it shares with `other`, the middle that differs,
-// and the shared suffix.
-function splitAtDifference(text, other) {
+// Splits a text into the characters that a reader sees. An emoji may consist of several code points.
+const charactersOf = (text) => Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment);
+
+// Splits `whole` into three lists of characters: the prefix that it shares with `otherWhole`, the
+// middle that differs, and the shared suffix.
+function splitAtDifference(whole, otherWhole) {
+  const [text, other] = [whole, otherWhole].map(charactersOf);
   let front = 0, back = 0;
   const shorterLength = Math.min(text.length, other.length);
   while (front < shorterLength && text[front] === other[front]) front += 1;
@@ -201,17 +209,20 @@ function splitAtDifference(text, other) {
   return [text.slice(0, front), text.slice(front, text.length - back), text.slice(text.length - back)];
 }
 
-// Abbreviates a long run of characters that two texts share, keeping its end or its beginning.
-const abbreviateSharedText = (text, keepEnd) =>
-  text.length <= 70 ? text : keepEnd ? `(${text.length - 50} equal characters) …${text.slice(-50)}` : `${text.slice(0, 50)}… (${text.length - 50} equal characters)`;
+// Abbreviates a long list of characters that two texts share, keeping its end or its beginning.
+function abbreviateSharedText(characters, keepEnd) {
+  if (characters.length <= 70) return characters.join("");
+  const omitted = `(${characters.length - 50} equal characters)`;
+  return keepEnd ? `${omitted} …${characters.slice(-50).join("")}` : `${characters.slice(0, 50).join("")}… ${omitted}`;
+}
 
 // Adds a row to the explanation that shows `text` and highlights where it differs from `other`.
 function addEvidenceRow(name, lead, text, other) {
   const row = document.createElement("dd"), mark = document.createElement("mark"), equal = () => document.createElement("i");
-  const [front, middle, back] = other === undefined ? ["", text, ""] : splitAtDifference(text, other);
+  const [front, middle, back] = other === undefined ? [[], [text], []] : splitAtDifference(text, other);
   const parts = [Object.assign(document.createElement("span"), { textContent: lead }), Object.assign(equal(), { textContent: abbreviateSharedText(front, true) })];
-  if (other === undefined) parts.push(middle);
-  else parts.push(Object.assign(mark, { textContent: middle || "∅", title: "differs" }));
+  if (other === undefined) parts.push(text);
+  else parts.push(Object.assign(mark, { textContent: middle.join("") || "∅", title: "differs" }));
   row.append(...parts, Object.assign(equal(), { textContent: abbreviateSharedText(back, false) }));
   element("evidence").append(Object.assign(document.createElement("dt"), { textContent: name }), row);
 }
@@ -222,6 +233,8 @@ function fillExplanation() {
   const { explanation, first_bad: bad } = data;
   element("jump").hidden = element("suspect").hidden = element("why").hidden = bad === null || !explanation;
   if (bad === null || !explanation) return;
+  element("finding").textContent = explanation.heading;
+  element("claim").textContent = explanation.claim;
   const op = data.operations[bad], cut = explanation.operation.indexOf(" -> ");
   const answer = cut < 0 ? undefined : explanation.operation.slice(cut + 4);
   const lastState = explanation.states.at(-1);

@@ -157,7 +157,7 @@ fn the_page_responds_to_mouse_and_keyboard() {
     let body = &dom[dom.find("<body").expect("a body")..];
     let body = &body[..body.find("<header").expect("a header")];
     assert!(
-        body.contains("no order explains this answer") && body.contains("client 2, key k"),
+        body.contains("no order explains this answer") && body.contains("client 2, key 'k'"),
         "{body}"
     );
     for shown in
@@ -186,4 +186,32 @@ fn large_histories_load() {
         assert_loaded_without_errors(&dom, &log);
         assert_eq!(dom.contains("id=\"first-bad\""), verdict == Verdict::Illegal);
     }
+}
+
+/// Thirty clients write at the same time. Then the last of them reads a value that differs from
+/// theirs in one emoji.
+#[test]
+fn the_wrong_answer_is_in_view_and_a_search_visits_simultaneous_operations() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let file = directory.path().join("many.html");
+    let writes = (0..30).map(|client| key_value_operation(client, Op::Put, "a😀", 1, 2));
+    let history: Vec<_> = writes.chain([key_value_operation(29, Op::Get, "a😁", 3, 4)]).collect();
+    write_page(&file, &history, Verdict::Illegal);
+    let address = format!("file://{}", file.display());
+    let Some(mut page) = test_support::BrowserPage::open(&address, (1280, 800)) else { return };
+    let differences =
+        "[...document.querySelectorAll('#evidence mark')].map((one) => one.textContent).join()";
+    assert_eq!(page.evaluate(differences), "😁,😀");
+
+    page.press_key("/");
+    page.type_text("put");
+    let is_in_view = "((top) => top >= 0 && top + BOX <= innerHeight)
+        (chart.getBoundingClientRect().top + laneTop(data.operations[view.chosen].client))";
+    for index in 0..30 {
+        page.press_key("Enter");
+        assert_eq!(page.evaluate("view.chosen"), index);
+        assert_eq!(page.evaluate(is_in_view), true, "operation {index}");
+    }
+    page.evaluate("element('jump').click(); view.chosen = data.first_bad");
+    assert_eq!(page.evaluate(is_in_view), true);
 }

@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::caption::Caption;
 use super::order::{Order, linearization_points, states_along_order};
 use super::space::{TextLimits, orders_to_show};
-use super::text::{EXPLANATION_TEXT_LENGTH_MAX, abbreviate};
+use super::text::{CHART_TEXT_LENGTH_MAX, EXPLANATION_TEXT_LENGTH_MAX, abbreviate};
 use crate::{Annotation, Model, Operation, PENDING, PartReport, Report};
 
 /// The maximum number of model states listed for the first operation that cannot be linearized.
@@ -71,6 +71,9 @@ struct Mark {
 /// The evidence that the page shows for the first operation that cannot be linearized.
 #[derive(Serialize)]
 struct Explanation {
+    /// What the check has proved about the operation.
+    heading: String,
+    claim: &'static str,
     operation: String,
     /// The states that the operation could have seen, according to the best partial order.
     states: Vec<String>,
@@ -107,7 +110,7 @@ impl Page {
             first_bad: report.first_bad(),
             explanation: report
                 .illegal_part()
-                .and_then(|part| axis.explain_illegal_operation(model, history, part)),
+                .and_then(|part| axis.explain_illegal_operation(model, history, part, parts.len())),
             stamps: axis.0.iter().map(u64::to_string).collect(),
             micros: axis
                 .0
@@ -202,6 +205,7 @@ impl TimeAxis {
         model: &M,
         history: &[Operation<M::Input, M::Output>],
         part: &PartReport,
+        part_count: usize,
     ) -> Option<Explanation> {
         let bad = &history[part.first_bad?];
         let (from, to) = self.interval(bad);
@@ -213,7 +217,22 @@ impl TimeAxis {
         seen.dedup();
         let states = seen.iter().skip(seen.len().saturating_sub(LISTED_STATES_MAX));
         let full = |text: String| abbreviate(&text, EXPLANATION_TEXT_LENGTH_MAX);
+        // Keys are checked separately, and the check ends with the first key that it finds illegal.
+        let (scope, claim) = match part.key.as_ref().filter(|_| part_count > 1) {
+            Some(key) => (
+                format!(" on key '{}'", abbreviate(key, CHART_TEXT_LENGTH_MAX)),
+                "Some order of the operations explains all earlier answers on this key, but no order \
+                 also explains this one. Another key may have had a wrong answer earlier.",
+            ),
+            None => (
+                String::new(),
+                "Some order of the operations explains all earlier answers, but no order also \
+                 explains this one.",
+            ),
+        };
         Some(Explanation {
+            heading: format!("The first operation{scope} that cannot be placed"),
+            claim,
             operation: full(model.describe_operation(&bad.input, &bad.output)),
             states: states.map(|state| full(model.describe_state(state))).collect(),
         })

@@ -97,6 +97,10 @@ fn the_page_has_positions_annotations_and_an_explanation() {
     );
     assert_eq!((&data["verdict"], &data["first_bad"]), (&"illegal".into(), &2.into()));
     assert_eq!(data["explanation"]["operation"], "get('k') -> 'old'");
+    assert_eq!(
+        data["explanation"]["heading"],
+        "The first operation on key 'k' that cannot be placed"
+    );
     assert_eq!(data["explanation"]["states"], serde_json::json!(["'new'"]));
 }
 
