@@ -355,12 +355,16 @@ fn time_line_advice(job: &Job, trace: &Path) -> Option<String> {
     edition_of(job.case.part)
         .properties()
         .draws_failed_runs
-        .then(|| format!("    time line: make view FILE={}\n", shell::quote_path(trace)))
+        .then(|| format!("    time line: {}\n", view_command(trace)))
 }
 
 /// Returns the command that shows the timeline of a run's processes, if it has one.
 pub(crate) fn timeline_command(job: &Job, outcome: &JobOutcome) -> Option<String> {
     outcome.trace.as_deref().filter(|_| runs_programs(&job.case)).map(logs_command)
+}
+
+fn view_command(trace: &Path) -> String {
+    format!("make view FILE={}", shell::quote_path(trace))
 }
 
 fn logs_command(trace: &Path) -> String {
@@ -401,6 +405,7 @@ fn suggested_commands(
         first,
         second,
         third,
+        ("diagram", readable_trace.map(view_command)),
         ("shrink", replay::shrink_command(job, clock, failure)),
         ("explore", replay::explore_command(job, failure)),
         ("play", play),

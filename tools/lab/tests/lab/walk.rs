@@ -76,7 +76,11 @@ fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
         let (_, printed) = run_shell_command(&format!("make logs FILE={events} ARGS=--first-bad"));
         assert_contains_all(&printed, &[">>> "]);
         read += &printed;
-        let (drawn, printed) = run_shell_command(&format!("make view FILE={events}"));
+        let full = value_of_report_line(&report, "full report").expect("a failure has one");
+        let full = std::fs::read_to_string(workspace().join(full)).expect("it has been written");
+        let view = value_of_report_line(&full, "diagram").expect("it leads to the picture");
+        assert_eq!(view, format!("make view FILE={events}"));
+        let (drawn, printed) = run_shell_command(view);
         assert!(drawn, "{printed}");
     }
     assert_contains_all(&read, cause);
