@@ -11,6 +11,7 @@ use nix::{
     unistd::Pid,
 };
 use serde_json::json;
+use tempfile::TempDir;
 
 use super::{descendants, lab_program_path, poll_until_some, visit::BrowserPage};
 
@@ -19,14 +20,19 @@ pub struct PlayServer {
     program: Child,
     /// The address of the page.
     pub address: String,
+    /// The temporary working directory, in which a failed run leaves its files.
+    folder: Option<TempDir>,
 }
 
 impl PlayServer {
     /// Starts `lab play` with these arguments.
     pub fn new(arguments: &[&str]) -> PlayServer {
         let mut command = Command::new(lab_program_path());
-        command.args(["play", "--no-browser"]).args(arguments);
-        PlayServer::spawn(command)
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        command.args(["play", "--no-browser"]).args(arguments).current_dir(&folder);
+        let mut served = PlayServer::spawn(command);
+        served.folder = Some(folder);
+        served
     }
 
     /// Starts a command that runs `lab play`, such as `make`.
@@ -36,7 +42,7 @@ impl PlayServer {
         let mut address = String::new();
         let said = program.stdout.take().expect("it was asked for");
         BufReader::new(said).read_line(&mut address).expect("it says where it is");
-        PlayServer { program, address: address.trim().to_owned() }
+        PlayServer { program, address: address.trim().to_owned(), folder: None }
     }
 
     /// Waits until `lab play` has started a search process, and suspends that process so that the
@@ -81,6 +87,31 @@ impl PlayPage {
         let mut stage = PlayPage { visit: BrowserPage::open(address, (1280, 800))? };
         stage.wait_until_ready();
         Some(stage)
+    }
+
+    /// Returns all events of the displayed run, with their times, lanes and details. This also works
+    /// on a page of `lab view`.
+    pub fn events(&mut self) -> Vec<String> {
+        let events = "Array.from({ length: COUNT }, (_, at) => [ev.t[at], data.lanes[ev.lane[at]]?.name,
+            ...(messageOf[at] < 0 ? [ev.name, ev.label, ev.detail].map((column) => strings[column[at]]) : messageLines(messageOf[at]))].join())";
+        serde_json::from_value(self.visit.evaluate(events)).expect("a list of texts")
+    }
+
+    /// Adds lines to the schedule, as if they had been chosen in a menu.
+    pub fn add_lines(&mut self, lines: &str) {
+        self.visit.evaluate(&format!("addLinesAndRun({})", json!(lines)));
+    }
+
+    /// Clicks a button, and returns the text that it copies or the file that it downloads.
+    pub fn click_and_receive(&mut self, selector: &str) -> String {
+        self.visit.evaluate(
+            "window.received = null; navigator.clipboard.writeText = async (text) => { received = text; };
+             HTMLAnchorElement.prototype.click = () => {};
+             URL.createObjectURL = (file) => { file.text().then((text) => { received = text; }); return ''; };",
+        );
+        self.visit.click(selector);
+        self.wait_until_true("received !== null");
+        self.visit.evaluate("received").as_str().expect("a text").to_owned()
     }
 
     /// Opens another page in the same browser.

@@ -27,7 +27,8 @@ pub(crate) fn faults_to_offer(trace: &Trace, command: char) -> Vec<Fault> {
     order.sort_by_key(|event| event.micros());
     let command =
         (protocol::course::lab_of_part(&trace.header.part).solution == "raft").then_some(command);
-    let mut faults = FaultCollector { command, ..FaultCollector::default() };
+    let has_snapshots = order.iter().any(|event| event.topic() == "SNAP");
+    let mut faults = FaultCollector { command, has_snapshots, ..FaultCollector::default() };
     let messages = Messages::new(order.iter().copied());
     // All events of one millisecond happen before any fault can be injected.
     for tick in order.chunk_by(|one, other| event_time_ms(one) == event_time_ms(other)) {
@@ -87,6 +88,8 @@ struct FaultCollector<'a> {
     messages: Vec<(String, Fault)>,
     server_faults: Vec<(String, Fault)>,
     command: Option<char>,
+    /// Whether servers take snapshots. Their use shows only if a crashed server starts again.
+    has_snapshots: bool,
     servers: BTreeMap<&'a str, ServerState>,
     /// The kinds of faults that have been offered since a server last changed, each with the number
     /// of the `REPEAT_OFFER_INTERVAL_MS` interval in which it was offered.
@@ -144,6 +147,7 @@ impl<'a> FaultCollector<'a> {
             let actions: &[&str] = match server {
                 ServerState { is_down: true, .. } => &["restart"],
                 ServerState { is_cut: true, .. } => &["crash", "reconnect"],
+                _ if self.has_snapshots => &["crash", "crash for 500 ms", "cut"],
                 _ => &["crash", "cut"],
             };
             for action in actions {

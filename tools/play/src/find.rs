@@ -1,16 +1,16 @@
 //! Implements the button *find a fault from here*. It runs the search of `lab explore`, starting in
 //! the middle of the run that the page shows.
 
-use std::{convert::Infallible, fs, io, sync::Arc, time::Duration};
+use std::{fs, io, sync::Arc, time::Duration};
 
-use bytes::Bytes;
-use futures::{FutureExt, Stream, StreamExt, channel::mpsc, future, stream};
-use hyper::body::Frame;
 use protocol::SearchStartPoint;
 use search::{Search, SearchOptions, cpu_core_count};
 use serde::Serialize;
 
-use crate::program::{RunRequest, TestProgram, failure_message};
+use crate::{
+    program::{RunRequest, TestProgram, failure_message},
+    updates::{UpdateStream, stream_updates},
+};
 
 /// The maximum number of faults that the search adds to the schedule.
 const FAULTS_MAX: usize = 2;
@@ -33,25 +33,11 @@ enum SearchUpdate {
 }
 
 /// Searches from the requested time onward. Dropping the stream stops the search.
-pub(crate) fn stream_fault_search(
-    program: Arc<TestProgram>,
-    order: RunRequest,
-) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send {
-    let (sender, receiver) = mpsc::unbounded();
-    let work = async move {
-        // A failed send can be ignored, because this future is dropped when the page stops
-        // listening.
-        let send = |update| drop(sender.unbounded_send(update));
-        let last =
-            search_for_failing_schedule(&program, &order, |text| send(SearchUpdate::Tried(text)))
-                .await;
-        send(last.unwrap_or_else(|error| SearchUpdate::Failed(error.to_string())));
-    };
-    // The future yields no items itself, so all updates arrive through the channel, in order.
-    let work = work.into_stream().filter_map(|()| future::ready(None));
-    stream::select(receiver, work).map(|update| {
-        let line = serde_json::to_string(&update).expect("plain data always encodes") + "\n";
-        Ok(Frame::data(line.into()))
+pub(crate) fn stream_fault_search(program: Arc<TestProgram>, order: RunRequest) -> UpdateStream {
+    stream_updates(|sender| async move {
+        let report = |text| sender.send(&SearchUpdate::Tried(text));
+        let last = search_for_failing_schedule(&program, &order, report).await;
+        sender.send(&last.unwrap_or_else(|error| SearchUpdate::Failed(error.to_string())));
     })
 }
 

@@ -11,6 +11,8 @@
 //! | `server` | handles HTTP requests |
 //! | `guard` | checks that a request comes from our own page |
 //! | `keep` | saves a run as one of the user's own tests |
+//! | `stage` | determines what each message says and who has each shard |
+//! | `updates` | streams the progress of a slow request |
 //! | `page` | builds the page |
 //! | `pages` | builds a page that needs no server |
 //! | `steps` | parses a schedule's narration and choices |
@@ -33,12 +35,14 @@ mod pages;
 mod program;
 mod reading;
 mod server;
+mod stage;
 mod steps;
+mod updates;
 
 use std::{io, process::ExitCode};
 
 use runner::{
-    exit::{NOTHING_MATCHED, PASSED},
+    exit::{NOTHING_MATCHED, PASSED, USAGE_ERROR},
     output::{print_line, print_note, report_io_error},
     signals::TerminationSignals,
 };
@@ -68,6 +72,17 @@ fn play(args: &cli::PlayArgs) -> io::Result<u8> {
         let mut signals = TerminationSignals::new()?;
         if first.has_random_faults {
             program.record_random_decisions(first.order.seed).await?;
+        }
+        // Only a run shows whether the test understands the calls in a schedule.
+        if let Some(file) = &args.schedule {
+            let answer = tokio::select! {
+                code = signals.next() => return Ok(code),
+                answer = program.run(&first.order) => answer?,
+            };
+            if let Some(error) = answer.error {
+                print_note(&format!("error: {}: {}", file.display(), error.describe(&first.order)));
+                return Ok(USAGE_ERROR);
+            }
         }
         if let Some(file) = &args.save {
             let faults = args.faults.unwrap_or(u8::from(!first.has_random_faults));

@@ -1,8 +1,12 @@
 //! Builds the page, which loads no external resources.
 
+use protocol::{TestCase, shell::variables_for_make_command};
 use serde_json::json;
 
-use crate::program::{InitialRun, RunResponse};
+use crate::{
+    program::{RunRequest, RunResponse, TestProgram},
+    steps::Step,
+};
 
 const HTML_TEMPLATE: &str = include_str!("page/page.html");
 const STYLE_SHEET: &str = include_str!("page/page.css");
@@ -11,12 +15,14 @@ const SCRIPTS: &str = concat!(
     include_str!("page/time.js"),
     include_str!("page/servers.js"),
     include_str!("page/shards.js"),
+    include_str!("page/logs.js"),
     include_str!("page/stage.js"),
     include_str!("page/lines.js"),
     include_str!("page/runs.js"),
     include_str!("page/steps.js"),
     include_str!("page/hand.js"),
     include_str!("page/tries.js"),
+    include_str!("page/save.js"),
     include_str!("page/find.js"),
     include_str!("page/code.js"),
     include_str!("page/begin.js")
@@ -25,15 +31,17 @@ const SCRIPTS: &str = concat!(
 /// Returns the page with its first run embedded. For a page without a server, `runs` holds every
 /// run that can be requested. See `pages`.
 pub(crate) fn render_page(
-    first: &InitialRun,
+    program: &TestProgram,
+    (order, outline): (&RunRequest, &Step),
     answer: &RunResponse,
-    chance: usize,
     runs: &str,
 ) -> serde_json::Result<String> {
-    let InitialRun { case, order, outline, .. } = first;
+    let TestCase { part, name, .. } = program.case;
+    let (seed, solutions) = (order.seed, variables_for_make_command());
     let play = json!({
-        "test": case.name, "part": case.part, "seed": order.seed.to_string(), "schedule": order.schedule, "answer": answer, "chance": chance,
-        "outline": outline, "isSaved": !runs.is_empty(),
+        "test": name, "part": part, "seed": seed.to_string(), "schedule": order.schedule, "answer": answer,
+        "randomDecisions": program.random_decisions, "outline": outline, "moment": order.moment, "isSaved": !runs.is_empty(),
+        "testCommand": format!("make test-{part} TEST={part}/{name} SEED={seed}{solutions}"),
     });
     let play = play.to_string().replace('<', "\\u003c");
     let style = format!("{}{STYLE_SHEET}", trace::diagram::STYLE);

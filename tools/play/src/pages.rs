@@ -75,25 +75,37 @@ pub(crate) async fn save_standalone_page(
     file: &Path,
 ) -> io::Result<()> {
     check_may_overwrite(file, PLAY_PAGE_MARKER)?;
-    let answer = program.run(&first.order).await?;
-    if let Some((line, why)) = &answer.error {
-        return Err(io::Error::other(format!("line {line} of the schedule: {why}")));
-    }
     let order = RunRequest { faults: faults_max, ..first.order.clone() };
-    let runs = execute_all_reachable_runs(program, &order, &first.outline).await?;
-    fs::write(file, page::render_page(first, &answer, program.random_decision_count(), &runs)?)?;
+    let page = render_standalone_page(program, &order, &first.outline, |_, _| {}).await?;
+    fs::write(file, page).map_err(|error| {
+        io::Error::other(format!("{} cannot be written: {error}", file.display()))
+    })?;
     print_line(&file.display().to_string())
+}
+
+/// Returns a page that opens with the requested run. For the children of each run, it calls
+/// `report_progress` with how many of them have been executed, and how many there are.
+///
+/// # Errors
+/// Fails if the schedule is invalid, or a run cannot be executed.
+pub(crate) async fn render_standalone_page(
+    program: &TestProgram,
+    order: &RunRequest,
+    outline: &Step,
+    report_progress: impl Fn(usize, usize),
+) -> io::Result<String> {
+    let answer = program.run_valid_schedule(order).await?;
+    let runs = execute_all_reachable_runs(program, order, outline, report_progress).await?;
+    Ok(page::render_page(program, (order, outline), &answer, &runs)?)
 }
 
 /// Executes all runs that can follow this one, through the schedule's steps and with up to
 /// `order.faults` additional faults. Returns the page's lines.
-///
-/// # Errors
-/// Fails if a run cannot be executed.
-pub(crate) async fn execute_all_reachable_runs(
+async fn execute_all_reachable_runs(
     program: &TestProgram,
     order: &RunRequest,
     outline: &Step,
+    report_progress: impl Fn(usize, usize),
 ) -> io::Result<String> {
     let (mut page, mut said, mut count) = (String::new(), Said::default(), 1);
     let added = ScheduleExtension {
@@ -120,13 +132,16 @@ pub(crate) async fn execute_all_reachable_runs(
             let order = RunRequest { schedule, ..order.clone() };
             async move { (program.run_and_return_trace(&order).await, order.schedule, added) }
         });
-        let mut done = stream::iter(asked.collect::<Vec<_>>()).buffered(cpu_core_count());
+        let asked: Vec<_> = asked.collect();
+        let child_count = asked.len();
+        let mut done = stream::iter(asked).buffered(cpu_core_count());
         let (mut lines, mut differences) = (Vec::new(), Vec::new());
         while let Some((traced, schedule, added)) = done.next().await {
             let run = ExtendableRun::new(traced?, schedule, added, &mut said)?;
             lines.push(run.added.lines.trim_end().to_owned());
             differences.push(encode_as_difference(&parent.news, &run.news));
             waiting.push_back((!run.possible_extensions(0).is_empty()).then_some(run));
+            report_progress(lines.len(), child_count);
         }
         page += &compress_and_encode(
             &json!({ "first": count, "lines": lines, "runs": transpose_runs(&differences) }),

@@ -4,7 +4,7 @@ use std::{fs, io, path::Path, time::Instant};
 
 use protocol::{
     Clock, Failure, FailureKind, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, course,
-    schedule::Schedule,
+    schedule::{Decision, Schedule},
 };
 use runner::{
     child,
@@ -14,11 +14,12 @@ use runner::{
     suites::{self, Suite},
 };
 use serde::{Deserialize, Serialize};
-use trace::Trace;
+use trace::{EventKind, Trace};
 
 use crate::{
     cli,
     reading::TraceReader,
+    stage::StageFacts,
     steps::{self, Step},
 };
 
@@ -60,6 +61,39 @@ pub(crate) struct RunRequest {
     /// The maximum number of additional faults in the runs of a saved page.
     #[serde(default)]
     pub(crate) faults: usize,
+    /// The description on a saved page.
+    #[serde(default)]
+    pub(crate) description: String,
+    /// The time at which a saved page opens, in microseconds on the run's clock.
+    pub(crate) moment: Option<f64>,
+}
+
+/// An invalid line in the schedule of a request.
+#[derive(Debug, Serialize)]
+pub(crate) struct LineError {
+    /// The line's number, starting at 1.
+    line: usize,
+    why: String,
+}
+
+impl LineError {
+    /// Returns the text of the line, followed by what is wrong with it.
+    pub(crate) fn describe(&self, request: &RunRequest) -> String {
+        let text = request.schedule.lines().nth(self.line - 1).unwrap_or_default();
+        format!("`{}`: {}", text.trim(), self.why)
+    }
+
+    /// Returns the error that a run's trace reports about a line of the request, if there is one.
+    fn find(trace: &Trace, request: &RunRequest) -> Option<LineError> {
+        let mut events = trace.events.iter().filter(|event| event.topic() == "TEST");
+        events.find_map(|event| {
+            let EventKind::RefusesLine { text, why } = event.kind() else { return None };
+            let refused = Decision::parse(text);
+            let index =
+                request.schedule.lines().position(|line| Decision::parse(line) == refused)?;
+            Some(LineError { line: index + 1, why: why.to_owned() })
+        })
+    }
 }
 
 /// The result of a run, which the server sends to the page in response to a `RunRequest`.
@@ -69,9 +103,9 @@ pub(crate) struct RunResponse {
     failure: Option<String>,
     /// The lines of the schedule that had no effect in this run.
     never: Vec<String>,
-    /// The number of the first invalid line, starting at 1, and the reason. If this is set, nothing
-    /// was run.
-    pub(crate) error: Option<(usize, String)>,
+    /// The first invalid line. If this is set, there is no run to show.
+    pub(crate) error: Option<LineError>,
+    stage: StageFacts,
     /// The run's wall time.
     milliseconds: u64,
     /// The diagram's data, already serialized as JSON.
@@ -120,7 +154,7 @@ impl InitialRun {
             )));
         }
         let schedule = match &args.schedule {
-            Some(file) => plain_text::read(file, SCHEDULE_BYTES_MAX)
+            Some(file) => read_valid_schedule(file)
                 .map_err(|error| usage(format!("{} cannot be read: {error}", file.display())))?,
             None => playground.map_or("", |step| default_schedule(case.part, step)).to_owned(),
         };
@@ -129,11 +163,22 @@ impl InitialRun {
         let has_random_faults = playground.is_none() && args.schedule.is_none();
         Ok(InitialRun {
             case,
-            order: RunRequest { seed: args.seed.unwrap_or(1), schedule, ..RunRequest::default() },
+            order: RunRequest {
+                seed: case.seed.or(args.seed).unwrap_or(1),
+                schedule,
+                ..RunRequest::default()
+            },
             outline,
             has_random_faults,
         })
     }
+}
+
+/// Returns the text of a schedule file, or an error that names its first invalid line.
+fn read_valid_schedule(file: &Path) -> io::Result<String> {
+    let text = plain_text::read(file, SCHEDULE_BYTES_MAX)?;
+    Schedule::parse(&text).map_err(io::Error::other)?;
+    Ok(text)
 }
 
 /// Returns a part's default schedule of client calls.
@@ -168,7 +213,7 @@ pub(crate) struct TestProgram {
     pub(crate) case: TestCase,
     /// The random decisions of the requested run, as a schedule. Every run follows them, and the
     /// user's decisions take precedence.
-    random_decisions: String,
+    pub(crate) random_decisions: String,
 }
 
 impl TestProgram {
@@ -202,11 +247,6 @@ impl TestProgram {
         Ok(())
     }
 
-    /// Returns the number of recorded random decisions.
-    pub(crate) fn random_decision_count(&self) -> usize {
-        self.random_decisions.lines().count()
-    }
-
     /// Returns a run's full schedule. The requested decisions come first, so they override the
     /// random ones.
     pub(crate) fn full_schedule(&self, request: &RunRequest) -> String {
@@ -215,14 +255,24 @@ impl TestProgram {
 
     /// Executes a run from its beginning, following the requested schedule.
     pub(crate) async fn run(&self, request: &RunRequest) -> io::Result<RunResponse> {
+        let invalid = |error| RunResponse { error: Some(error), ..RunResponse::default() };
         if let Err(error) = Schedule::parse(&request.schedule) {
-            return Ok(RunResponse {
-                error: Some((error.line, error.why)),
-                ..RunResponse::default()
-            });
+            return Ok(invalid(LineError { line: error.line, why: error.why }));
         }
         let (answer, trace) = self.run_and_return_trace(request).await?;
+        if let Some(error) = LineError::find(&trace, request) {
+            return Ok(invalid(error));
+        }
         Ok(RunResponse { data: trace::diagram::page_data_as_json(&trace, None)?, ..answer })
+    }
+
+    /// Like `run`, but fails if the schedule has an invalid line.
+    pub(crate) async fn run_valid_schedule(&self, request: &RunRequest) -> io::Result<RunResponse> {
+        let answer = self.run(request).await?;
+        match &answer.error {
+            Some(error) => Err(io::Error::other(error.describe(request))),
+            None => Ok(answer),
+        }
     }
 
     /// Like `run` for a valid schedule, but returns the trace instead of filling in
@@ -250,6 +300,7 @@ impl TestProgram {
                 .map(str::to_owned)
                 .collect(),
             error: None,
+            stage: StageFacts::new(&trace),
             data: String::new(),
             milliseconds: u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX),
         };

@@ -14,6 +14,7 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use runner::workspace;
+use serde_json::json;
 use tokio::{net::TcpListener, task::JoinSet};
 
 use crate::{
@@ -24,6 +25,7 @@ use crate::{
     page, pages,
     program::{InitialRun, RunRequest, SCHEDULE_BYTES_MAX, TestProgram},
     steps::Step,
+    updates::stream_updates,
 };
 
 /// The size limit for a request body, which holds a schedule and a few other fields.
@@ -114,7 +116,7 @@ impl SharedServerState {
             (&Method::GET, "") => self.serve_page().await,
             (&Method::POST, "run") => self.handle_run_request(request).await,
             (&Method::POST, "find") => self.serve_fault_search(request).await,
-            (&Method::POST, "all-runs") => self.serve_all_runs(request).await,
+            (&Method::POST, "page") => self.serve_standalone_page(request).await,
             (&Method::POST, "test") => self.save_run_as_test(request).await,
             (&Method::GET, "code") => self.serve_build_status(request.uri().query()).await,
             _ => {
@@ -127,17 +129,10 @@ impl SharedServerState {
     }
 
     async fn serve_page(&self) -> io::Result<HttpResponse> {
-        let answer = self.live.program().run(&self.first.order).await?;
-        Ok(text_response(
-            StatusCode::OK,
-            "text/html; charset=utf-8",
-            page::render_page(
-                &self.first,
-                &answer,
-                self.live.program().random_decision_count(),
-                "",
-            )?,
-        ))
+        let (program, InitialRun { order, outline, .. }) = (self.live.program(), &self.first);
+        let answer = program.run_valid_schedule(order).await?;
+        let page = page::render_page(&program, (order, outline), &answer, "")?;
+        Ok(text_response(StatusCode::OK, "text/html; charset=utf-8", page))
     }
 
     /// Waits for the next build status and returns it.
@@ -156,9 +151,9 @@ impl SharedServerState {
         let root = workspace::find_root().ok_or_else(|| {
             io::Error::other("there is no workspace of the labs in the current folder or above it")
         })?;
-        let schedule = self.live.program().full_schedule(&order);
-        let command =
-            keep::save_run_as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
+        let program = self.live.program();
+        program.run_valid_schedule(&order).await?;
+        let command = keep::save_run_as_test(&root, &program, &order)?;
         Ok(text_response(StatusCode::OK, "text/plain", command))
     }
 
@@ -170,15 +165,18 @@ impl SharedServerState {
         Ok(response_with_headers(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
     }
 
-    /// Returns all runs that a page without a server needs.
-    async fn serve_all_runs(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
-        let runs = pages::execute_all_reachable_runs(
-            &self.live.program(),
-            &parse_run_request(request).await?,
-            &Step::default(),
-        )
-        .await?;
-        Ok(text_response(StatusCode::OK, "text/plain", runs))
+    /// Streams the progress of building a page that needs no server, and then that page.
+    async fn serve_standalone_page(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
+        let (program, order) = (self.live.program(), parse_run_request(request).await?);
+        let news = stream_updates(|sender| async move {
+            let outline = Step { text: order.description.clone(), ..Step::default() };
+            let report = |done, all| sender.send(&json!({ "done": done, "all": all }));
+            match pages::render_standalone_page(&program, &order, &outline, report).await {
+                Ok(page) => sender.send(&json!({ "page": page })),
+                Err(error) => sender.send(&json!({ "failed": error.to_string() })),
+            }
+        });
+        Ok(response_with_headers(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
     }
 
     /// Executes the run that the request describes, and responds with its result as JSON.

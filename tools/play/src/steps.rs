@@ -37,7 +37,14 @@ impl Step {
     }
 }
 
-/// Parses a file. A file without step markers is a single step.
+/// Returns whether a line is a comment, other than a line of a schedule that is switched off.
+fn is_remark(line: &str) -> bool {
+    line.trim_start().strip_prefix('#').is_some_and(|rest| {
+        Schedule::parse(rest).map_or(true, |schedule| schedule.to_string().is_empty())
+    })
+}
+
+/// Parses a file, and drops its remarks. A file without step markers is a single step.
 pub(crate) fn parse_schedule_steps(file: &str) -> Step {
     let mut steps = vec![(0, Step::default())];
     for line in file.split_inclusive('\n') {
@@ -52,7 +59,9 @@ pub(crate) fn parse_schedule_steps(file: &str) -> Step {
             (Some(depth), Some(text)) => {
                 steps.push((depth, Step { text: text.trim().to_owned(), ..Step::default() }));
             }
-            _ => last.schedule += line,
+            _ if is_remark(line) => {}
+            // The last line of a file may lack its line ending, and further lines may follow it.
+            _ => last.schedule.extend([line.trim_end(), "\n"]),
         }
     }
     // Work backwards, so that the choices after a step are complete before the step is reached.
@@ -82,15 +91,15 @@ mod tests {
 
     #[test]
     fn deeper_steps_become_the_choices_of_the_preceding_step() {
-        let file = "#> a. Of\n#> two lines.\nx: lost\n#>> b\ny: lost\n#>>> c\n#>> d\n# a comment\nz: lost\n";
-        let (c, d) = (step("c", "", vec![]), step("d", "# a comment\nz: lost\n", vec![]));
+        let file = "#> a. Of\n#> two lines.\nx: lost\n#>> b\ny: lost\n#>>> c\n#>> d\n# a remark: none\n#\n# w: lost\nz: lost";
+        let (c, d) = (step("c", "", vec![]), step("d", "# w: lost\nz: lost\n", vec![]));
         let b = step("b", "y: lost\n", vec![c]);
         assert_eq!(parse_schedule_steps(file), step("a. Of two lines.", "x: lost\n", vec![b, d]));
     }
 
     #[test]
     fn a_file_without_markers_is_a_single_step() {
-        for file in ["", "# by hand\nx: lost\n"] {
+        for file in ["", "# y: lost\nx: lost\n"] {
             assert_eq!(parse_schedule_steps(file), step("", file, vec![]));
         }
     }

@@ -48,7 +48,17 @@ mod tests {
         let lines = |part| {
             let (name, function, title, kind) = ("Test", "", "", TestKind::Official);
             let (real_clock, early, white_box) = (false, false, false);
-            let case = TestCase { part, name, function, title, kind, real_clock, early, white_box };
+            let case = TestCase {
+                part,
+                name,
+                function,
+                title,
+                kind,
+                real_clock,
+                early,
+                white_box,
+                seed: None,
+            };
             format_lines(all, &case).replace("    compiler warning: ", "")
         };
         assert_eq!([lines("1"), lines("labgob")], ["", ""]);

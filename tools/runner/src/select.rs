@@ -361,6 +361,7 @@ mod tests {
             real_clock: false,
             early: false,
             white_box: false,
+            seed: None,
         }
     }
 

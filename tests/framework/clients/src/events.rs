@@ -44,3 +44,8 @@ pub fn trace_operation_return(client: &str, op: &str, output: &str, outcome: Out
     let (outcome, value, number) = outcome.fields();
     tracing::trace!(target: "tests", topic = "CLIENT", client, op, key = "", output, outcome, value, number, "return");
 }
+
+/// Records in the trace that configuration `num` exists, with the group of each shard.
+pub fn trace_configuration(num: u64, shards: &[u64]) {
+    tracing::trace!(target: "tests", topic = "SHARD", num, ?shards, "configuration");
+}

@@ -30,8 +30,8 @@ pub use compat::*;
 pub use completion::expect_completion;
 pub use difference::describe_first_difference;
 pub use events::{
-    trace_command_call, trace_command_return, trace_kv_call, trace_kv_return, trace_operation_call,
-    trace_operation_return,
+    trace_command_call, trace_command_return, trace_configuration, trace_kv_call, trace_kv_return,
+    trace_operation_call, trace_operation_return,
 };
 pub use history::{CHECK_OF_KEYS, OperationLog};
 pub use opaque::{OpaqueCall, opaque_call};

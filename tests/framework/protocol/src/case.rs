@@ -74,6 +74,8 @@ pub struct TestCase {
     /// If true, the test needs the internals of a reference solution, so it cannot check any other
     /// design.
     pub white_box: bool,
+    /// The seed of every run, if the test repeats one particular run.
+    pub seed: Option<u64>,
 }
 
 impl TestCase {

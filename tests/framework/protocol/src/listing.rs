@@ -67,6 +67,7 @@ struct OwnedTestCase {
     /// Suites of earlier releases lack this field.
     #[serde(default)]
     white_box: bool,
+    seed: Option<u64>,
 }
 
 impl TestListing {
@@ -100,7 +101,7 @@ impl TestListing {
 impl OwnedTestCase {
     /// Converts this test to a [`TestCase`], whose strings are `'static`, by leaking them.
     fn leak(self) -> TestCase {
-        let OwnedTestCase { part, name, function, title, kind, real_clock, early, white_box } =
+        let OwnedTestCase { part, name, function, title, kind, real_clock, early, white_box, seed } =
             self;
         TestCase {
             part: part.leak(),
@@ -111,6 +112,7 @@ impl OwnedTestCase {
             real_clock,
             early,
             white_box,
+            seed,
         }
     }
 }
@@ -131,6 +133,7 @@ mod tests {
             real_clock: true,
             early: false,
             white_box: true,
+            seed: Some(u64::MAX),
         };
         let listing = TestListing::new(true, vec![case]);
         assert_eq!(TestListing::from_json(&listing.to_json()).ok(), Some(listing));

@@ -105,10 +105,8 @@ pub(crate) fn check_reply(
     at: Duration,
 ) -> Option<Violation> {
     let AppendEntriesFields { term, .. } = append;
-    let is_accepted =
-        reply.success.unwrap_or(reply.is_free_of_conflict && reply.term == Some(term));
-    let is_unknown =
-        reply.success.is_none() && !(reply.is_free_of_conflict && reply.term.is_some());
+    let verdict = reply.accepts_append(term);
+    let (is_accepted, is_unknown) = (verdict == Some(true), verdict.is_none());
     all_servers::check_reply_term(group, call, term, (before, reply), at);
     let server = &mut group.servers[call.to];
     server.confirmed.record_answer(number, is_accepted || is_unknown);

@@ -50,7 +50,7 @@ pub use figure::Rule;
 use group::Group;
 use messages::{LogPosition, Reply, Request};
 use names::FieldNameCache;
-pub use recorded_message::RecordedMessage;
+pub use recorded_message::{ExchangeMeaning, RecordedMessage};
 pub use replicated::SentLogEntries;
 pub use replication_progress::{AppendEntriesExchange, ReplicationProgress};
 use server::StateBeforeRequest;

@@ -62,6 +62,13 @@ pub(crate) struct Reply {
     pub(crate) matched: Option<i64>,
 }
 
+impl Reply {
+    /// Returns whether this reply accepts an AppendEntries request of `term`, if it shows that.
+    pub(crate) fn accepts_append(&self, term: u64) -> Option<bool> {
+        self.success.or(self.term.filter(|_| self.is_free_of_conflict).map(|own| own == term))
+    }
+}
+
 /// Reads a request. Returns `None` if it resembles none in the paper.
 pub(crate) fn read_request(contents: &dyn Contents, names: &mut FieldNameCache) -> Option<Request> {
     let read = MessageReader::read_message(contents, names);

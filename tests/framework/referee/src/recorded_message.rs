@@ -5,7 +5,10 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use labgob::fields::{Contents, Reader, Value};
 use rustc_hash::FxHashSet;
 
-use crate::messages::OMITTED_COUNT_NAME;
+use crate::{
+    messages::{OMITTED_COUNT_NAME, Request, read_reply, read_request},
+    names::FieldNameCache,
+};
 
 /// The number of list elements that a trace records; see `labgob::fields::in_words`.
 const RECORDED_LIST_ELEMENTS_MAX: u64 = 6;
@@ -17,6 +20,45 @@ pub struct RecordedMessage<'a> {
     pub method: &'a str,
     /// The message's contents, such as `term=3 candidate_id=1`.
     pub text: &'a str,
+}
+
+/// What a request and its reply say in the terms of the paper. A value is `None` if the messages do
+/// not show it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExchangeMeaning {
+    /// A candidate asks for a vote.
+    Vote {
+        /// Whether the reply grants the vote.
+        is_granted: Option<bool>,
+    },
+    /// A leader sends entries or a heartbeat.
+    Append {
+        /// The number of entries.
+        entries: Option<usize>,
+        /// Whether the reply accepts the request.
+        is_accepted: Option<bool>,
+    },
+    /// A leader sends a snapshot.
+    Snapshot,
+}
+
+impl RecordedMessage<'_> {
+    /// Reads this request and the text of its reply, which is empty if there is none. Returns `None`
+    /// if the request resembles none in the paper.
+    pub fn meaning(&self, reply: &str) -> Option<ExchangeMeaning> {
+        let mut names = FieldNameCache::default();
+        let request = read_request(self, &mut names)?;
+        let reply = read_reply(&RecordedMessage { method: "", text: reply }, &mut names);
+        match request {
+            Request::Vote { .. } => Some(ExchangeMeaning::Vote { is_granted: reply.vote }),
+            Request::Append { term, count, .. } => Some(ExchangeMeaning::Append {
+                entries: count,
+                is_accepted: reply.accepts_append(term),
+            }),
+            Request::Install { .. } => Some(ExchangeMeaning::Snapshot),
+            Request::Question => None,
+        }
+    }
 }
 
 impl Contents for RecordedMessage<'_> {
@@ -127,10 +169,6 @@ mod tests {
     use serde::Serialize;
 
     use super::*;
-    use crate::{
-        messages::{Request, read_reply, read_request},
-        names::FieldNameCache,
-    };
 
     #[derive(Serialize)]
     struct Item {

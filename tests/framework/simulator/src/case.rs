@@ -2,7 +2,7 @@
 
 use std::{future::Future, pin::Pin};
 
-use protocol::TestCase;
+use protocol::{TestCase, TestKind};
 
 use crate::context::Sim;
 
@@ -19,6 +19,9 @@ pub struct Case {
     /// The text of a schedule that replaces random faults, unless the run requests another schedule
     /// or a search.
     pub schedule: Option<&'static str>,
+    /// The name of the test whose run this one repeats. Random streams depend on a test's name, so
+    /// they use this one.
+    pub played_test: Option<&'static str>,
 }
 
 impl Case {
@@ -27,12 +30,24 @@ impl Case {
         Self { about: TestCase { real_clock: true, early: false, ..self.about }, ..self }
     }
 
-    /// Returns the test under another name, with a fixed schedule. Tests that `lab play` saves use
-    /// this.
+    /// Returns the test under another name, with a fixed schedule. With the same seed, it repeats
+    /// the run that `lab play` shows for that schedule. Tests that `lab play` saves use this.
     #[must_use]
-    pub fn with_fixed_schedule(self, name: &'static str, schedule: &'static str) -> Self {
-        let about = TestCase { name, early: false, ..self.about };
-        Self { about, schedule: Some(schedule), ..self }
+    pub fn played(self, name: &'static str, schedule: &'static str) -> Self {
+        // A copy of an official test is not official. Like a played run, it fails on a warning.
+        let kind = if self.about.kind.is_strict() { self.about.kind } else { TestKind::Extra };
+        Self {
+            about: TestCase { name, kind, early: false, ..self.about },
+            schedule: Some(schedule),
+            played_test: self.played_test.or(Some(self.about.name)),
+            ..self
+        }
+    }
+
+    /// Makes `lab test` and `lab play` run the test with this seed, whichever seed is requested.
+    #[must_use]
+    pub const fn with_seed(self, seed: u64) -> Self {
+        Self { about: TestCase { seed: Some(seed), ..self.about }, ..self }
     }
 
     /// Marks the test as taking more than a tenth of a second. It then runs only on request, and
@@ -63,9 +78,11 @@ macro_rules! case {
                 real_clock: false,
                 early: matches!($crate::TestKind::$kind, $crate::TestKind::Extra),
                 white_box: false,
+                seed: None,
             },
             start: |sim| Box::pin($function(sim)),
             schedule: None,
+            played_test: None,
         }
     };
 }

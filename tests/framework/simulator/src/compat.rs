@@ -7,8 +7,8 @@ use protocol::{RuleStatistics, Section};
 use trace::invariants::SaveCounts;
 
 use crate::{
-    AllowedFaults, Case, Checks, FrameworkWorkGuard, PreemptedCallOutcome, Preempter, Sim,
-    StepGuard, TestBodyFuture, TimedAction, TraceEventFilter,
+    AllowedFaults, Checks, FrameworkWorkGuard, PreemptedCallOutcome, Preempter, Sim, StepGuard,
+    TestBodyFuture, TimedAction, TraceEventFilter,
 };
 
 #[doc(hidden)]
@@ -40,15 +40,6 @@ pub type Due = TimedAction;
 #[doc(hidden)]
 #[deprecated(note = "use `TraceEventFilter`")]
 pub type Filter = TraceEventFilter;
-
-#[doc(hidden)]
-impl Case {
-    #[must_use]
-    #[deprecated(note = "use `with_fixed_schedule`")]
-    pub fn played(self, name: &'static str, schedule: &'static str) -> Self {
-        self.with_fixed_schedule(name, schedule)
-    }
-}
 
 #[doc(hidden)]
 impl Checks {

@@ -19,6 +19,7 @@ use tokio::{sync::Notify, time::Instant};
 
 pub use self::judging::RuleGuard;
 use crate::{
+    case::Case,
     checks::{BrokenRule, Checks, MessageStorm, Proof},
     habits,
     lock::Lock,
@@ -42,6 +43,8 @@ pub struct Sim {
 pub(crate) struct RunState {
     pub(crate) spec: RunSpec,
     title: &'static str,
+    /// The name from which the run's random streams are derived.
+    name_for_streams: String,
     wire: RunOutput,
     checks: Checks,
     /// The schedule or search that replaces random decisions, if there is one.
@@ -117,19 +120,25 @@ fn stream_seed(seed: u64, test: &str, stream: &str) -> u64 {
 
 impl Sim {
     /// Creates the context of a run, and starts the run's clock. Must be called inside the run's
-    /// runtime.
+    /// runtime. Unit tests have no `case`.
     pub(crate) fn new(
         spec: RunSpec,
-        title: &'static str,
+        case: Option<&Case>,
         wire: RunOutput,
         checks: Checks,
         scheduler: Option<Arc<Scheduler>>,
     ) -> Self {
-        let scatter =
-            Lock::new(SmallRng::seed_from_u64(stream_seed(spec.seed, &spec.test, "scatter")));
+        let name_for_streams =
+            case.and_then(|case| case.played_test).unwrap_or(&spec.test).to_owned();
+        let scatter = Lock::new(SmallRng::seed_from_u64(stream_seed(
+            spec.seed,
+            &name_for_streams,
+            "scatter",
+        )));
         let shared = RunState {
             spec,
-            title,
+            title: case.map_or("", |case| case.about.title),
+            name_for_streams,
             scatter,
             wire,
             checks,
@@ -164,8 +173,7 @@ impl Sim {
     /// Returns the seed for the named stream. Every consumer of randomness has its own stream, so
     /// that a change in one consumer does not affect the others.
     pub fn seed(&self, stream: &str) -> u64 {
-        let RunSpec { seed, test, .. } = &self.shared.spec;
-        stream_seed(*seed, test, stream)
+        stream_seed(self.shared.spec.seed, &self.shared.name_for_streams, stream)
     }
 
     /// Returns a generator for the named random stream.

@@ -52,7 +52,7 @@ mod tests {
         let mut spec = Sim::new_without_watchdog(7).shared.spec.clone();
         (spec.test, spec.clock) = ("Test mine".to_owned(), Clock::Real);
         spec.trace = TraceMode::File("kept/run.jsonl".into());
-        let sim = Sim::new(spec, "", RunOutput::terminal(), Checks::default(), None);
+        let sim = Sim::new(spec, None, RunOutput::terminal(), Checks::default(), None);
         let line = sim.replay_command();
         assert!(line.starts_with("make test-sim TEST=sim/Test.mine SEED=7 CLOCK=real"), "{line}");
         assert_eq!(sim.history_page().parent(), Some("kept".as_ref()));

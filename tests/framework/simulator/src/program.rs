@@ -111,7 +111,7 @@ fn run_for_debugger(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         nonce: String::new(),
         part: case.about.part.into(),
         test: case.about.name.into(),
-        seed,
+        seed: case.about.seed.unwrap_or(seed),
         clock: case.about.effective_clock(Clock::Virtual),
         trace: TraceMode::Off,
         // There is no limit, because the run may be paused at a breakpoint.

@@ -140,7 +140,7 @@ mod tests {
             for server in ["1", "0"] {
                 checks.check_get_state_result(server, 7, true);
             }
-            let sim = Sim::new(spec, "", RunOutput::terminal(), checks, None);
+            let sim = Sim::new(spec, None, RunOutput::terminal(), checks, None);
             sim.note_violation();
             sim.failure().expect("there are two leaders").message
         };

@@ -132,7 +132,7 @@ async fn run_test_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &Clock
     }
     let schedule = scheduler.as_ref().map_or_else(Vec::new, |scheduler| scheduler.schedule_lines());
     let recorder = Recorder::install(&spec, schedule, checks.clone());
-    let sim = Sim::new(spec, case.about.title, wire, checks, scheduler);
+    let sim = Sim::new(spec, Some(&case), wire, checks, scheduler);
     let cannot = |e| {
         sim.note_failure(
             FailureKind::Harness,

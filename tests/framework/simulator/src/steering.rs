@@ -1,6 +1,6 @@
 //! The methods through which a test's harness consults the run's schedule or search.
 
-use std::time::Duration;
+use std::{fmt::Display, time::Duration};
 
 use labrpc::{Latency, Network};
 use protocol::Clock;
@@ -81,11 +81,13 @@ impl Sim {
         self.shared.scheduler.as_ref()?.search_start_time()
     }
 
-    /// Returns each client with its scheduled calls, in order of time.
+    /// Returns each client with its scheduled calls, in order of time. The clients are in the order
+    /// of their first calls, which gives them their numbers in the run. The exception is `extra
+    /// client`, which `lab play` adds. It comes last, so that the others keep their numbers.
     pub fn scheduled_calls_by_client(&self) -> Vec<(String, Vec<(TimedAction, String)>)> {
         let mut clients: Vec<(String, Vec<(TimedAction, String)>)> = Vec::new();
         let mut timetable = self.timed_actions();
-        timetable.sort_by_key(|due| due.at);
+        timetable.sort_by_key(|due| (due.subject == "extra client", due.at));
         for due in timetable {
             let TimedActionKind::Call(text) = &due.act else { continue };
             let (subject, call) = (due.subject.clone(), (due.clone(), text.clone()));
@@ -95,6 +97,17 @@ impl Sim {
             }
         }
         clients
+    }
+
+    /// Fails the run because the test does not understand a scheduled call. `lab play` shows `why`
+    /// as an error in that line of the schedule.
+    #[track_caller]
+    pub fn refuse_scheduled_call(&self, due: &TimedAction, why: impl Display) -> ! {
+        if let Some(played) = self.shared.scheduler.as_ref().and_then(|it| it.followed_schedule()) {
+            let text = played.line_of_action(due);
+            tracing::trace!(target: "tests", topic = "TEST", text, %why, "invalid line");
+        }
+        self.fail(why)
     }
 
     /// Returns the duration of a test that only follows a schedule. It is long enough to show the
@@ -160,6 +173,16 @@ impl Sim {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn clients_are_numbered_by_their_first_calls_and_the_extra_client_comes_last() {
+        let sim = Sim::new_with_schedule(
+            "extra client at 1 ms: calls a\nclient 0 at 3 ms: calls b\nclient at 2 ms: calls c\n",
+        );
+        let clients = sim.scheduled_calls_by_client();
+        let names: Vec<_> = clients.iter().map(|(name, _)| name).collect();
+        assert_eq!(names, ["client", "client 0", "extra client"]);
+    }
 
     /// The whole schedule is played, with each client's calls in order of time. The schedule lists
     /// them out of order, with a second client in between.

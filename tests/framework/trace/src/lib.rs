@@ -10,7 +10,9 @@
 //! | `row`, `words` | defines that table's columns, and fills them in for an event |
 //! | `names`, `field_values`, `read` | looks up fields and reads a file |
 //! | `operation` | defines the typed calls and results of the services with versioned puts |
-//! | `messages` | groups the events of each message |
+//! | `messages` | groups the events of each message, and determines what became of it |
+//! | `incarnations`, `links` | finds the late events of crashed servers, and the links that are cut |
+//! | [`shards`] | determines which group has each shard |
 //! | [`payload`] | encodes the bytes of log entries, snapshots and messages |
 //! | [`invariants`] | finds the event that violates a rule of the paper |
 //! | [`fold`] | folds repeated events |
@@ -22,13 +24,16 @@ mod compat;
 pub mod diagram;
 mod field_values;
 pub mod fold;
+mod incarnations;
 pub mod invariants;
+mod links;
 mod messages;
 mod names;
 mod operation;
 pub mod payload;
 mod read;
 mod row;
+pub mod shards;
 mod table;
 mod words;
 
@@ -41,7 +46,7 @@ use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
 pub use compat::*;
-pub use messages::{Message, Messages};
+pub use messages::{Fate, Message, Messages};
 pub use names::Name;
 pub use operation::{Operation, OperationFields, Outcome};
 pub use read::{Event, Trace, TraceReadError};

@@ -1,6 +1,7 @@
 //! An index that groups the events of each request and its reply.
 
 use rustc_hash::FxHashMap;
+use serde::Serialize;
 
 use crate::{Event, EventKind, Name};
 
@@ -20,6 +21,10 @@ pub struct Message<'a> {
     pub sent: usize,
     /// The event at which its handler starts. For a duplicated request, this is the last delivery.
     pub delivered: Option<usize>,
+    /// The event at which the handler starts whose reply the caller waits for.
+    pub delivered_in_time: Option<usize>,
+    /// The last event at which a handler starts whose reply no caller waits for.
+    pub delivered_late: Option<usize>,
     /// Whether the network has delivered it more than once.
     pub is_duplicated: bool,
     /// The event at which the reply leaves the server.
@@ -28,11 +33,46 @@ pub struct Message<'a> {
     pub returned: Option<usize>,
     /// The event at which the caller learns that there is no reply.
     pub dropped: Option<usize>,
+    /// Whether the reason was that the receiver could not be reached at all.
+    pub is_undeliverable: bool,
     /// The event at which the caller drops the call. It then sees neither a reply nor a failure.
     pub given_up: Option<usize>,
 }
 
+/// What had become of a request and its reply when the trace ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Fate {
+    /// The reply reached the caller.
+    Returned,
+    /// The sender could not reach the receiver, because one of them was down or cut off.
+    Undeliverable,
+    /// The network lost the request.
+    RequestLost,
+    /// The request arrived, but the call failed.
+    ReplyLost,
+    /// Neither an arrival nor a failure is recorded.
+    RequestUnderWay,
+    /// The request arrived, and its handler has not replied.
+    Unanswered,
+    /// The reply was sent, and neither its arrival nor a failure is recorded.
+    ReplyUnderWay,
+}
+
 impl Message<'_> {
+    /// Returns what became of the message.
+    pub fn fate(&self) -> Fate {
+        match (self.delivered_in_time, self.dropped) {
+            _ if self.returned.is_some() => Fate::Returned,
+            (None, Some(_)) if self.is_undeliverable => Fate::Undeliverable,
+            (None, Some(_)) => Fate::RequestLost,
+            (Some(_), Some(_)) => Fate::ReplyLost,
+            _ if self.replied.is_some() => Fate::ReplyUnderWay,
+            (Some(_), None) => Fate::Unanswered,
+            (None, None) => Fate::RequestUnderWay,
+        }
+    }
+
     /// Returns the message's name in a schedule, such as `request_vote 2 from 1 to 2`.
     pub fn name(&self) -> String {
         format!("{} {} from {} to {}", self.method, self.number, self.from, self.to)
@@ -76,10 +116,18 @@ impl<'a> Messages<'a> {
                 match what {
                     EventKind::Delivers { .. } => {
                         message.is_duplicated = message.delivered.replace(at).is_some();
+                        if event.name() == "deliver" {
+                            message.delivered_in_time = Some(at);
+                        } else {
+                            message.delivered_late = Some(at);
+                        }
                     }
                     EventKind::Replies { .. } => message.replied = Some(at),
                     EventKind::Returns { .. } => message.returned = Some(at),
-                    EventKind::Drops { .. } => message.dropped = Some(at),
+                    EventKind::Drops { why, .. } => {
+                        message.dropped = Some(at);
+                        message.is_undeliverable = why == "undeliverable";
+                    }
                     EventKind::GivesUp { .. } => message.given_up = Some(at),
                     _ => {}
                 }

@@ -55,7 +55,7 @@ impl EventPresentation {
 }
 
 /// The server's or clients' timeline on which an event is drawn or printed. An event that names a
-/// server is always on that server's timeline.
+/// server is on that server's timeline, unless the diagram has a lane for its group's shards.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lane {
     Server,

@@ -203,6 +203,8 @@ events! {
         /// This operation cannot be linearized. Times are in microseconds.
         NotLinearizable { client: u64, op: &'a str, since: u64, until: u64 } = "not linearizable",
             label: "not linearizable: client {client}, {op}";
+        /// The test cannot carry out `text`, which is a line of its schedule.
+        RefusesLine { text: &'a str, why: &'a str } = "invalid line", label: "invalid line: {why}";
         /// The run has failed.
         Fails { why: &'a str, file: &'a str = "", line: u64 = 0 } = "failure", label: "FAILURE: {why}",
             line: "failure: {why}[, at {file}:{line}]", weight: Failure, sentence: By(describe_failure);
@@ -290,7 +292,7 @@ fn summarize_polling(events: &[&Event]) -> Vec<String> {
 pub const RECORDED_VALUE_CHARACTERS_MAX: usize = 40;
 
 /// Returns a client's value, with an ellipsis if the trace may have only its end.
-fn with_ellipsis_if_truncated(value: &str) -> String {
+pub(crate) fn with_ellipsis_if_truncated(value: &str) -> String {
     format!(
         "{}{value}",
         if value.chars().count() == RECORDED_VALUE_CHARACTERS_MAX { "…" } else { "" }

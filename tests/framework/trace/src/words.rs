@@ -5,6 +5,7 @@ use serde_json::Value;
 use crate::{
     Event, EventKind, Importance, Message, Name,
     row::{Lane, Wording},
+    table::with_ellipsis_if_truncated,
 };
 
 /// The fields that an event's details omit, because they are already shown as its position, lane or
@@ -86,6 +87,9 @@ impl Event {
     pub(crate) fn format_details(&self) -> String {
         self.event_specific_fields()
             .map(|(field, value)| {
+                let is_clients_value = matches!(field, "value" | "output");
+                let value =
+                    if is_clients_value { with_ellipsis_if_truncated(&value) } else { value };
                 format!(
                     "{field}: {}\n",
                     truncate_with_ellipsis(&value, DISPLAYED_VALUE_CHARACTERS_MAX)

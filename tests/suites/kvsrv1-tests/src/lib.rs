@@ -18,6 +18,7 @@ mod harness;
 mod official;
 mod scenarios;
 
+pub use clients::trace_configuration;
 pub use clients::{OpaqueCall, Operation, Outcome, opaque_call};
 pub use extra::UncertainPut;
 pub use harness::{
@@ -25,7 +26,7 @@ pub use harness::{
     client::Client,
     directed::{CALL_TIME_LIMIT, StatedCause},
     endpoints::{CallDetector, Endpoints},
-    events::{trace_call, trace_configuration},
+    events::trace_call,
     memory::CountingAllocator,
     solution::{Adapter, Lock, RegisteredSolution, Solution, register},
     tester::{SERVER_NAME, Tester, TesterOf},

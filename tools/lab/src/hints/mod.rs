@@ -150,6 +150,7 @@ impl Hint {
             real_clock: false,
             early: false,
             white_box: false,
+            seed: None,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Lays out events with one column for the time and one per server.
 
-use std::fmt;
+use std::{collections::HashSet, fmt};
 
 use console::{Style, Term, measure_text_width};
 use trace::{Event, Messages, Trace, fold::Row};
@@ -28,6 +28,8 @@ pub(super) struct Layout<'a> {
     /// Finds the message that an event belongs to. This is needed because only a message's first
     /// event names its sender and receiver, and the filter may hide that event.
     messages: Messages<'a>,
+    /// The line numbers of the events that servers wrote after their crash.
+    lines_after_crash: HashSet<usize>,
 }
 
 /// The error for a width that is too small to give each server a column.
@@ -80,6 +82,10 @@ impl<'a> Layout<'a> {
             column,
             list,
             messages: Messages::new(&trace.events),
+            lines_after_crash: trace
+                .events_of_crashed_instances()
+                .map(|event| event.line)
+                .collect(),
         })
     }
 
@@ -123,7 +129,10 @@ impl<'a> Layout<'a> {
         let time = format_event_time(event);
         let of_message =
             self.messages.message_of_event(event).and_then(|message| event.message_line(message));
-        let (server, text) = of_message.unwrap_or_else(|| (event.server(), event.log_line()));
+        let (server, mut text) = of_message.unwrap_or_else(|| (event.server(), event.log_line()));
+        if self.lines_after_crash.contains(&event.line) {
+            text += " (after its crash, without effect)";
+        }
         let style = cell::topic_style(event.topic());
         if self.list {
             let colon = if server.is_empty() { "" } else { ": " };

@@ -137,11 +137,13 @@ impl Plan {
         }
         let repeated = args.runs.get() > 1 || args.check_determinism;
         let cases = if repeated { without_threaded_tests(cases) } else { cases };
+        // The report names the plan's seed, so it must be that of a saved test that runs alone.
+        let saved_seed = if let [only] = cases[..] { only.seed } else { None };
         let mut plan = Self {
             whole: fully_selected_packages(&all, &cases),
             cases: group_by_package(cases),
             runs: args.runs,
-            seed: args.seed.unwrap_or_else(seed::random),
+            seed: saved_seed.or(args.seed).unwrap_or_else(seed::random),
             listed_seeds: Vec::new(),
             clock: args.clock,
             jobs: args.jobs.unwrap_or_else(cpu_core_count),
@@ -210,7 +212,7 @@ impl Plan {
         let place = usize::try_from(place).ok()?;
         let case = *cases.get(place)?;
         let listed = self.listed_seeds.get(place).copied();
-        let seed = listed.unwrap_or(self.seed.wrapping_add(round));
+        let seed = case.seed.or(listed).unwrap_or(self.seed.wrapping_add(round));
         let strict = self.strict || case.kind.is_strict();
         Some(Job { index, case, seed, schedule: self.schedule, strict })
     }

@@ -2,7 +2,7 @@
 //
 // Returns the time in the run that the page shows when it opens.
 function initialDisplayTime() {
-  if (initialRunSettings.moment !== undefined) return initialRunSettings.moment;
+  if (initialRunSettings.moment !== null) return initialRunSettings.moment;
   const secondsFromUrl = new URLSearchParams(location.hash.slice(1)).get("t");
   if (secondsFromUrl) return Number(secondsFromUrl) * 1e6;
   if (data.suspects.length) return plain[data.suspects[0].at];
@@ -25,14 +25,28 @@ function fitDiagramBelowStage() {
 }
 window.addEventListener("resize", () => { fitDiagramBelowStage(); drawn = ""; redraw(); showStage(); });
 
+// Follows the theme of the book, which sends it to the pages that it embeds.
+window.addEventListener("message", ({ source, data: message }) => { if (source === window.parent && "isDark" in Object(message)) setDarkTheme(Boolean(message.isDark)); });
+document.addEventListener("theme", () => { clearStage(); showStage(); });
+
+// Brings back the schedules that were tried before a reload, and runs the one that was shown.
+async function restoreTriedSchedules(stored) {
+  triedSchedules.splice(0, Infinity, ...stored.triedSchedules);
+  ({ current, buildNumber, isCodeBuilt } = stored);
+  // The first run has replaced them in the storage, and the user may reload again at once.
+  storeTriedSchedules();
+  await rerunTriedSchedule(() => stored.current);
+}
+
+const storedSchedules = isSaved ? null : loadTriedSchedules(), randomDecisionCount = initialRunSettings.randomDecisions.split("\n").length - 1;
+stageFacts = answer.stage;
 indexRunEvents();
 buildStage();
 fitDiagramBelowStage();
 // A link such as `#t=1.2&span=0.5` chooses its own zoom level.
 if (location.hash.includes("span=")) showMomentFromUrl(); else showWholeRun();
-if (answer.error) element("outcome").textContent = answer.error[1];
-else recordTriedSchedule(initialRunSettings.chance ? `random faults of seed ${initialRunSettings.seed}` : runRequest.lines.length ? "the initial schedule" : "no faults", data, null);
-if (initialRunSettings.chance) element("empty").textContent = `This run repeats the ${initialRunSettings.chance} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;
+recordTriedSchedule(randomDecisionCount ? `random faults of seed ${initialRunSettings.seed}` : runRequest.lines.length ? "the initial schedule" : "no faults", buildNumber);
+if (randomDecisionCount) element("empty").textContent = `This run repeats the ${randomDecisionCount} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;
 showTitleAndDescription();
 showSchedule();
 goToMoment(initialDisplayTime());
@@ -40,5 +54,8 @@ goToMoment(initialDisplayTime());
 // link to the full page.
 element("alone").hidden = window === window.top;
 element("alone").href = location.href;
-if (!isSaved) pollForRebuilds();
-document.body.dataset.stage = "ready";
+(async () => {
+  if (storedSchedules) await restoreTriedSchedules(storedSchedules);
+  if (!isSaved) pollForRebuilds();
+  document.body.dataset.stage = "ready";
+})();

@@ -9,54 +9,48 @@ element("finding").hidden = element("save-all").hidden = !/^Test(Play|World)/.te
 finder.textContent = FIND_BUTTON_LABEL;
 finder.addEventListener("click", () => (finding ? finding.abort() : findFault()));
 
-/** @typedef {{ tried?: string, found?: { schedule: string, failure: string }, nothing?: string, failed?: string }} News An update from `find.rs`. */
+// Stops the search and removes its verdict, which holds only for one schedule and one build.
+function forgetSearch() {
+  finding?.abort(OUTDATED_SEARCH);
+  searched.textContent = "";
+}
+const OUTDATED_SEARCH = new Error("the schedule or the code has changed");
+
+/** @typedef {{ schedule: string, failure: string }} FoundFailure */
 async function findFault() {
-  const startScheduleIndex = current, begin = performance.now(), from = `From ${formatSeconds(playbackState.now)} on`;
-  const formatElapsedTime = () => `${Math.round((performance.now() - begin) / 1000)} s`;
+  const begin = performance.now(), formatElapsedTime = () => `${Math.round((performance.now() - begin) / 1000)} s`;
   const updateStopButton = () => { finder.textContent = `stop (${formatElapsedTime()})`; };
-  const buttonUpdateTimer = setInterval(updateStopButton, 250), body = requestBodyOf(runRequest.lines, { at_ms: nextMillisecond() });
+  const buttonUpdateTimer = setInterval(updateStopButton, 250), { signal } = (finding = new AbortController());
   setPlaying(false);
-  finding = new AbortController();
   searched.textContent = "";
   updateStopButton();
-  try {
-    const response = await fetch("find", { method: "POST", body, signal: finding.signal });
-    if (!response.ok) throw new Error(await response.text());
-    for await (const news of updatesOf(response)) await handleSearchUpdate(news, startScheduleIndex, from);
-  } catch (error) {
-    searched.textContent = error.name === "AbortError" ? `Stopped after ${formatElapsedTime()}. ${searched.textContent}` : `The search failed: ${error.message || "lab play has exited"}`;
-  }
+  const found = await searchAndShowProgress(signal).catch((error) => {
+    if (signal.reason === OUTDATED_SEARCH) searched.textContent = "";
+    else searched.textContent = signal.aborted ? `Stopped after ${formatElapsedTime()}. ${searched.textContent}` : `The search failed: ${error.message}`;
+  });
   clearInterval(buttonUpdateTimer);
   finding = null;
   finder.textContent = FIND_BUTTON_LABEL;
-  showSchedule();
+  updateButtonsThatNeedRun();
+  if (found) await showFoundFailure(found);
 }
 
-/** Yields the update in each line of the response. @type {(response: Response) => AsyncGenerator<News>} */
-async function* updatesOf(response) {
-  const reader = response.body.getReader(), decoder = new TextDecoder();
-  let rest = "";
-  for (let part = await reader.read(); !part.done; part = await reader.read()) {
-    const lines = (rest + decoder.decode(part.value, { stream: true })).split("\n");
-    rest = lines.pop();
-    yield* lines.map((text) => JSON.parse(text));
+// Follows the updates of `find.rs`, and returns the failure that the search has found, if any.
+/** @type {(signal: AbortSignal) => Promise<FoundFailure | void>} */
+async function searchAndShowProgress(signal) {
+  const from = `From ${formatSeconds(playbackState.now)} on`, body = requestBodyOf(runRequest.lines, { at_ms: nextMillisecond() });
+  for await (const { tried, found, nothing, failed } of updatesOf(await post("find", body, signal))) {
+    signal.throwIfAborted();
+    if (failed) throw new Error(failed);
+    if (found) return found;
+    searched.textContent = tried ? `${from}, ${tried}, none breaks an invariant.` : `${from}: ${nothing}.`;
   }
 }
 
-// Handles one update from the search. `begun` is the index in `tries` of the schedule that the
-// search started from, and `from` describes its start time.
-/** @type {(news: News, begun: number, from: string) => Promise<void>} */
-async function handleSearchUpdate({ tried, found, nothing, failed }, begun, from) {
-  if (failed) throw new Error(failed);
-  if (tried) searched.textContent = `${from}, ${tried}, none breaks an invariant.`;
-  if (nothing) searched.textContent = `${from}: ${nothing}.`;
-  if (!found) return;
+/** @type {(found: FoundFailure) => Promise<void>} */
+async function showFoundFailure(found) {
   const faults = parseScheduleLines(found.schedule), failure = found.failure.split("\n")[0];
-  await enqueue(() => {
-    // The user may have switched to another schedule during the search.
-    current = begun;
-    return runScheduleAndShowResult([...parseScheduleLines(triedSchedules[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
-  });
+  await editScheduleAndRun(`found: ${faults.map(({ text }) => text).join(", and ")}`, (lines) => lines.push(...faults));
   searched.textContent = answer.failure ? `Found: ${failure}` : `Found a failure that did not recur in a replay: ${failure}`;
   if (data.suspects.length) goToEvent(data.suspects[0].at);
 }

@@ -36,7 +36,7 @@ function serverActions(lane) {
 
 function linkActions(one, other) {
   const actionForDirection = (from, to) => {
-    const [a, b] = [data.lanes[from].name, data.lanes[to].name], isCut = isLinkCut(a, b, playbackState.now);
+    const [a, b] = [data.lanes[from].name, data.lanes[to].name], isCut = isLinkCut(from, to, playbackState.now);
     return [`${isCut ? "restore" : "cut"} ${shortServerName(from)} → ${shortServerName(to)}`, `${a} to ${b} at ${formatNextMillisecond()}: ${isCut ? "reconnect" : "cut"}`];
   };
   return [actionForDirection(one, other), actionForDirection(other, one)];
@@ -88,7 +88,7 @@ document.addEventListener("click", (event) => { if (!actionMenu.contains(event.t
 element("ask").addEventListener("submit", (event) => {
   event.preventDefault();
   const clientCall = element("call").value.trim();
-  if (clientCall) addLinesAndRun(`client at ${formatNextMillisecond()}: calls ${clientCall}`);
+  if (clientCall) addLinesAndRun(`extra client at ${formatNextMillisecond()}: calls ${clientCall}`);
 });
 
 // --- The end of an arrow in the diagram can be dragged to a later moment ---
@@ -103,7 +103,7 @@ let held = null;
 function arrowEndUnderPointer(event) {
   const [px, py] = pointerPositionOnCanvas(event);
   return isSaved ? null
-    : nearestWithinReach(arrowsDrawn.filter(({ x0, x1, isLost }) => !isLost && x1 - x0 > DRAGGABLE_ARROW_PIXELS_MIN), ({ x1, y1 }) => Math.hypot(x1 - px, y1 - py));
+    : nearestWithinReach(arrowsDrawn.filter(({ x0, x1, end }) => end === "head" && x1 - x0 > DRAGGABLE_ARROW_PIXELS_MIN), ({ x1, y1 }) => Math.hypot(x1 - px, y1 - py));
 }
 
 // Returns how many milliseconds later the dragged message would arrive.

@@ -2,8 +2,10 @@
 // repeats the run from its beginning.
 /**
  * @typedef {{ text: string, isOn: boolean }} Line
- * @typedef {{ failure: string | null, never: string[], error: [number, string] | null, milliseconds: number }} Answer The result of a run, from `program.rs`.
- * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, chance: number, outline: Step, isSaved: boolean, moment?: number }}
+ * @typedef {{ failure: string | null, never: string[], error: { line: number, why: string } | null, stage: StageFacts, milliseconds: number }} Answer
+ *   The result of a run, from `program.rs`.
+ * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, randomDecisions: string, testCommand: string,
+ *   outline: Step, isSaved: boolean, moment: number | null }}
  */
 const initialRunSettings = JSON.parse(element("played").textContent);
 // The seed and the schedule of the current run.
@@ -14,8 +16,8 @@ let answer = initialRunSettings.answer;
 /** @type {(text: string) => Line[]} */
 function parseScheduleLines(text) {
   return text.split("\n").map((one) => one.trim()).filter(Boolean)
-    // A comment that looks like a schedule line is a line that was switched off.
-    .map((one) => (/^#.*: /.test(one) ? { text: one.replace(/^#\s*/, ""), isOn: false } : { text: one, isOn: true }));
+    // The server has removed all comments, except for the lines that are switched off.
+    .map((one) => (one.startsWith("#") ? { text: one.replace(/^#\s*/, ""), isOn: false } : { text: one, isOn: true }));
 }
 
 const formatScheduleLines = (lines) => lines.map(({ text, isOn }) => `${isOn ? "" : "# "}${text}\n`).join("");
@@ -28,36 +30,54 @@ const requestBodyOf = (lines, more = {}) => `{"seed":${runRequest.seed},${JSON.s
 let turn = Promise.resolve();
 const enqueue = (work) => (turn = turn.catch(() => {}).then(work));
 
+/** @type {AbortController | null} Cancels the run that the page is waiting for. */
+let runInProgress = null;
+
+// Runs the schedule, and starts over if the code is rebuilt meanwhile. The result's `build` is -1 if
+// the code was older than the files.
+async function runWithNewestCode(lines) {
+  for (;;) {
+    const { signal } = (runInProgress = new AbortController()), build = isCodeBuilt ? buildNumber : -1;
+    try {
+      return { ...(await runSchedule(lines, signal)), build };
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+}
+
 // Runs the schedule and shows the result. `about` describes the change, and `at` returns the time
 // to show.
 async function runScheduleAndShowResult(lines, about, at = () => playbackState.now) {
   const startTime = performance.now();
+  forgetSearch();
+  if (!isSaved) showPendingOutcome("running …");
   try {
-    const runResult = await runSchedule(lines);
+    const runResult = await runWithNewestCode(lines);
     runRequest.lines = lines;
     answer = runResult.answer;
     shownRun = runResult.number ?? 0;
-    if (runResult.data) showRun(runResult.data, about, at);
-    showSchedule();
+    if (runResult.data) showRun(runResult.data, at);
+    recordTriedSchedule(about, runResult.build);
     document.addEventListener("drawn", () => { document.body.dataset.latency = String(Math.round(performance.now() - startTime)); }, { once: true });
   } catch (error) {
-    element("outcome").textContent = `The run failed to start: ${error.message || "lab play has exited"}`;
-    element("outcome").className = "wrong";
+    showPendingOutcome(`The change was not run: ${error.message}`);
   }
+  showSchedule();
 }
 
 // Returns the data of the current run that is needed to compare it with another.
-const currentRunData = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, leaders: describeLeaders() });
+const currentRunData = () => ({ ev, strings, COUNT, plain, lanes: data.lanes });
 
 // Replaces the current run with a new one.
-function showRun(page, about, at) {
+function showRun(page, at) {
   const previousRun = currentRunData(), looked = [view.left, view.left + (view.width - GUTTER_WIDTH) / view.scale];
   const isNear = !view.fold && looked[1] - looked[0] < end.plain;
   loadRunData(page);
+  stageFacts = answer.stage;
   indexRunEvents();
   const firstDifferingEvent = firstDifference(previousRun);
   view.parted = firstDifferingEvent === null ? null : plain[firstDifferingEvent] ?? end.plain;
-  recordTriedSchedule(about, page, previousRun);
   updatePageHeader();
   updateFilterCheckboxes();
   layOutLanes();
@@ -78,16 +98,19 @@ function firstDifference(before) {
   return null;
 }
 
-// Returns a description of each leader of the run and its term.
-const describeLeaders = () => spans.filter((span) => span.kind === "leader").map((span) => `${shortServerName(span.lane)} in term ${span.term}`);
-
-// Applies `edit` to a copy of the schedule's lines, and runs the result. See `run` for `about` and
-// `at`.
+// Applies `edit` to a copy of the list of lines, and runs the result. See `runScheduleAndShowResult`
+// for `about` and `at`.
 const editScheduleAndRun = (about, edit, at) => enqueue(() => {
-  const lines = runRequest.lines.map((one) => ({ ...one }));
+  const lines = [...runRequest.lines];
   edit(lines);
   return runScheduleAndShowResult(lines, about, at);
 });
+
+// Replaces a line with any number of others. Does nothing if an earlier change has removed it.
+/** @type {(about: string, line: Line, ...others: Line[]) => Promise<void>} */
+const replaceLineAndRun = (about, line, ...others) => enqueue(() =>
+  runRequest.lines.includes(line) && runScheduleAndShowResult(withLineReplaced(line, others), about));
+const withLineReplaced = (line, others) => runRequest.lines.flatMap((one) => (one === line ? others : [one]));
 
 const prefersReducedMotion = window.matchMedia("(prefers-reduced-motion: reduce)");
 // Adds lines to the schedule and resumes playback to show their effect, unless the user prefers
@@ -96,7 +119,12 @@ async function addLinesAndRun(about, added = parseScheduleLines(about)) {
   closeMenu();
   // A saved page may apply the action at another time, and a step may start later. In both cases,
   // jump to the time at which the new run diverges from the previous one.
-  const timeToShow = () => ((isSaved || added.length > 1) && view.parted !== null ? view.parted - 1 : playbackState.now);
+  function timeToShow() {
+    if (view.parted === null) return playbackState.now;
+    // Without playback, show the first effect at once.
+    if (prefersReducedMotion.matches) return view.parted;
+    return isSaved || added.length > 1 ? view.parted - 1 : playbackState.now;
+  }
   await editScheduleAndRun(about, (lines) => lines.push(...added), timeToShow);
   if (!answer.error && !prefersReducedMotion.matches) setPlaying(true);
 }
@@ -106,8 +134,8 @@ const SERVERS_MAX = 15, hasSize = initialRunSettings.test.startsWith("TestPlay")
 // Changes the number of servers by `by`.
 async function changeServerCount(by) {
   await editScheduleAndRun(by > 0 ? "one more server" : "one server fewer", (lines) => {
-    const text = `servers: ${serverLanes().length + by}`, known = lines.find((one) => one.isOn && /^servers:/i.test(one.text));
-    if (known) known.text = text; else lines.unshift({ text, isOn: true });
+    const text = `servers: ${serverLanes().length + by}`, place = lines.findIndex((one) => one.isOn && /^servers:/i.test(one.text));
+    if (place >= 0) lines[place] = { text, isOn: true }; else lines.unshift({ text, isOn: true });
   });
   goToMoment(initialDisplayTime());
 }
@@ -122,30 +150,48 @@ function showSchedule() {
   element("more").disabled = serverCount >= SERVERS_MAX;
   element("lines").replaceChildren(...runRequest.lines.map(createScheduleLineElement));
   element("empty").hidden = runRequest.lines.length > 0;
-  // A search would only find the failure that the run already has.
-  finder.disabled = !finding && answer.failure !== null;
+  updateButtonsThatNeedRun();
   showSteps();
   element("undo").disabled = !hasUndo();
   element("redo").disabled = !hasRedo();
 }
 
-function createScheduleLineElement({ text, isOn }, place) {
-  const item = document.createElement("li"), box = document.createElement("input"), words = document.createElement("input"), away = createTextElement("button", "✕");
+// Enables the buttons that act on the displayed run, if it belongs to the schedule and the code.
+function updateButtonsThatNeedRun() {
+  const isOutdated = document.body.classList.contains("outdated");
+  for (const button of document.querySelectorAll("#keeping button")) button.toggleAttribute("disabled", isOutdated);
+  // A search would only find the failure that the run already has.
+  finder.disabled = !finding && (isOutdated || answer.failure !== null);
+}
+
+// The number of characters in a row of a schedule line, for browsers that cannot fit a field to its
+// text.
+const LINE_ROW_CHARACTERS = 34;
+
+function createScheduleLineElement(line, place) {
+  const { text, isOn } = line, toggled = { text, isOn: !isOn };
+  const item = document.createElement("li"), box = document.createElement("input"), words = document.createElement("textarea"), away = createTextElement("button", "✕");
   Object.assign(box, { type: "checkbox", checked: isOn, title: "enable or disable this line" });
-  Object.assign(words, { type: "text", value: text, spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });
+  Object.assign(words, { value: text, rows: Math.ceil(text.length / LINE_ROW_CHARACTERS), spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });
   words.setAttribute("aria-label", `Line ${place + 1} of the schedule`);
   Object.assign(away, { type: "button", title: "remove this line" });
-  box.addEventListener("change", () => editScheduleAndRun(`${isOn ? "without" : "with"} ${text}`, (lines) => { lines[place].isOn = !isOn; }));
-  words.addEventListener("change", () => editScheduleAndRun(words.value, (lines) => { lines[place].text = words.value.trim(); }));
-  words.addEventListener("keydown", (event) => moveScheduleLineOnKeyPress(event, place));
-  away.addEventListener("click", () => editScheduleAndRun(`without ${text}`, (lines) => lines.splice(place, 1)));
-  // On a saved page, added lines can be removed, but no line can be edited.
-  words.disabled = isSaved;
-  box.disabled = away.disabled = isSaved && parseScheduleLines(initialRunSettings.schedule).some((one) => one.text === text);
+  box.addEventListener("change", () => replaceLineAndRun(`${isOn ? "without" : "with"} ${text}`, line, toggled));
+  words.addEventListener("change", () => replaceLineAndRun(words.value, line, ...parseScheduleLines(words.value).map((one) => ({ ...one, isOn: isOn && one.isOn }))));
+  words.addEventListener("keydown", (event) => {
+    if (event.key === "Enter") { event.preventDefault(); words.blur(); } else moveScheduleLineOnKeyPress(event, place);
+  });
+  // The second click of a double click would hit the line that has moved up.
+  away.addEventListener("click", (event) => { if (event.detail <= 1) replaceLineAndRun(`without ${text}`, line); });
+  // On a saved page, no line can be edited, and a line can go only if the page has the resulting run.
+  words.disabled = box.disabled = away.disabled = isSaved;
+  if (isSaved) {
+    isRunInSavedPage(withLineReplaced(line, [toggled])).then((isThere) => { box.disabled = !isThere; });
+    isRunInSavedPage(withLineReplaced(line, [])).then((isThere) => { away.disabled = !isThere; });
+  }
   item.append(box, words, away);
-  const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.[0] === place + 1;
+  const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.line === place + 1;
   item.className = [!isOn && "off", isNever && "never", isWrong && "wrong"].filter(Boolean).join(" ");
-  if (isWrong) item.append(createTextElement("small", answer.error[1]));
+  if (isWrong) item.append(createTextElement("small", answer.error.why));
   if (isNever) item.append(createTextElement("small", "had no effect in this run"));
   return item;
 }

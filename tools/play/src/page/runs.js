@@ -11,37 +11,65 @@ const firstRun = { answer: initialRunSettings.answer, data };
 /** The number of the embedded run that is shown. */
 let shownRun = 0;
 
-/** @type {(lines: Line[]) => Promise<Outcome>} */
-const runSchedule = (lines) => (isSaved ? findRunInSavedPage(lines) : fetchRunFromServer(lines));
+/** @type {(lines: Line[], signal?: AbortSignal) => Promise<Outcome>} */
+const runSchedule = (lines, signal) => (isSaved ? findRunInSavedPage(lines) : fetchRunFromServer(lines, signal));
 
 // Tells the reader of a saved page how to try faults that it does not contain.
 const OTHER_FAULTS_ADVICE = `To try any other fault: make play${initialRunSettings.test.startsWith("TestPlay") ? `-${initialRunSettings.part}` : ` TEST=${initialRunSettings.part === "raft1" ? "raft1/" : ""}${initialRunSettings.test}`} SEED=${initialRunSettings.seed}`;
 
-async function fetchRunFromServer(lines) {
-  const response = await fetch("run", { method: "POST", body: requestBodyOf(lines) });
+// Sends a request to `lab play`, and returns its response. Throws an error with a message for the
+// user if the request fails.
+/** @type {(route: string, body: string, signal?: AbortSignal) => Promise<Response>} */
+async function post(route, body, signal) {
+  const response = await fetch(route, { method: "POST", body, signal }).catch((error) => {
+    throw signal?.aborted ? error : new Error("`lab play` has exited");
+  });
   if (!response.ok) throw new Error(await response.text());
-  return response.json();
+  return response;
 }
+
+/** Yields the update in each line of a response. @type {(response: Response) => AsyncGenerator<any>} */
+async function* updatesOf(response) {
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    const lines = part.value.split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop();
+    yield* lines.map((text) => JSON.parse(text));
+  }
+}
+
+const fetchRunFromServer = async (lines, signal) => (await post("run", requestBodyOf(lines), signal)).json();
 
 // Looks up the run with this schedule among the runs that are embedded in a saved page.
 async function findRunInSavedPage(lines) {
-  const enabledLineTexts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text), [wanted, first] = [enabledLineTexts(lines), enabledLineTexts(parseScheduleLines(initialRunSettings.schedule))];
-  const found = first.every((text) => wanted.includes(text)) && await findRunWithAddedLines(0, firstRun, wanted.filter((text) => !first.includes(text)));
-  if (!found) throw new Error(`this saved page does not contain a run with that schedule. ${OTHER_FAULTS_ADVICE}`);
-  const sharedStrings = found.number ? await decompressEmbeddedLine((await embeddedLines).length - 1) : {};
-  return { answer: found.news.answer, data: { ...found.news.data, ...sharedStrings }, number: found.number };
+  const path = await pathToEmbeddedRun(lines);
+  if (!path) throw new Error(`this saved page does not contain a run with that schedule. ${OTHER_FAULTS_ADVICE}`);
+  const news = path.reduce((parent, { runs, at }) => rebuildRunFromDifference(parent, runs, at), firstRun);
+  const sharedStrings = path.length ? await decompressEmbeddedLine((await embeddedLines).length - 1) : {};
+  return { answer: news.answer, data: { ...news.data, ...sharedStrings }, number: path.at(-1)?.number ?? 0 };
+}
+const isRunInSavedPage = async (lines) => (await pathToEmbeddedRun(lines)) !== null;
+
+// Returns the children that lead from the first run to the run with this schedule, or null if the
+// page lacks that run.
+async function pathToEmbeddedRun(lines) {
+  const enabledLineTexts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text);
+  const [wanted, first] = [lines, parseScheduleLines(initialRunSettings.schedule)].map((some) => new Set(enabledLineTexts(some)));
+  return [...first].every((text) => wanted.has(text)) ? pathWithAddedLines(0, [...wanted].filter((text) => !first.has(text))) : null;
 }
 
-// Finds the embedded run that adds all of the `wanted` lines, in any order, to the run with this
-// `number`, whose result is `news`. Returns null if there is none.
-async function findRunWithAddedLines(number, news, wanted) {
-  if (!wanted.length) return { number, news };
+// Returns the children that add all of the `wanted` lines, in any order, to the run with this
+// `number`. Returns null if there are none.
+async function pathWithAddedLines(number, wanted) {
+  if (!wanted.length) return [];
   const { first, lines, runs } = await childRunsOf(number);
   for (const [at, added] of lines.entries()) {
-    const texts = added.split("\n");
+    const texts = added.split("\n").filter(Boolean);
     if (!texts.every((text) => wanted.includes(text))) continue;
-    const found = await findRunWithAddedLines(first + at, rebuildRunFromDifference(news, runs, at), wanted.filter((text) => !texts.includes(text)));
-    if (found) return found;
+    const rest = await pathWithAddedLines(first + at, wanted.filter((text) => !texts.includes(text)));
+    if (rest) return [{ runs, at, number: first + at }, ...rest];
   }
   return null;
 }

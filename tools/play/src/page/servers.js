@@ -2,35 +2,30 @@
 // last heard from a leader.
 
 let heard, applied, logsAt, seenUntil, scenes;
-/** @type {Map<string, { at: number, isCut: boolean }[]>} The history of each link. */
-let cutLinks;
 
 // Indexes the run's events. Called once for each run.
 function indexRunEvents() {
   const emptyListPerLane = () => data.lanes.map(() => []);
-  [heard, applied, logsAt, cutLinks] = [emptyListPerLane(), emptyListPerLane(), emptyListPerLane(), new Map()];
+  [heard, applied, logsAt] = [emptyListPerLane(), emptyListPerLane(), emptyListPerLane()];
   messages.deliver.forEach((at, m) => {
-    if (at >= 0 && messages.to[m] >= 0 && /append|heartbeat|install/i.test(strings[messages.method[m]])) heard[messages.to[m]].push(plain[at]);
+    const [sender, receiver] = [data.lanes[messages.from[m]], data.lanes[messages.to[m]]];
+    const isFromPeer = sender?.kind === "server" && sender.group === receiver?.group;
+    if (at >= 0 && isFromPeer && /append|heartbeat|install/i.test(strings[messages.method[m]])) heard[messages.to[m]].push(plain[at]);
   });
-  for (let at = 0; at < COUNT; at++) indexEvent(at);
+  for (let at = 0; at < COUNT; at++) if (ev.lane[at] >= 0) indexEvent(ev.lane[at], at);
   heard.forEach((list) => list.sort((one, other) => one - other));
   seenUntil = Float64Array.from(messages.send, (_, m) => messageDisappearanceTime(m));
   scenes = whole.filter((at) => strings[ev.name[at]] === "scene");
-  indexShards();
 }
 
-function indexEvent(at) {
-  const lane = ev.lane[at], name = strings[ev.name[at]], topic = topicOf(at);
-  if (lane < 0 && name.startsWith("link")) recordLinkState(at, fieldsOf(at).from, fieldsOf(at).to, name === "link cut");
-  if (lane < 0 && name === "partition") recordPartition(at);
-  if (lane < 0) return;
-  // Reconnecting a server restores all of its links.
-  if (name === "connect") for (const other of data.lanes) recordLinkStateInBothDirections(at, data.lanes[lane].name, other.name, false);
+function indexEvent(lane, at) {
+  const name = strings[ev.name[at]], topic = topicOf(at);
   if (ev.state[at] >= 0) recordLogTail(lane, at);
-  if (topic === "APPLY") applied[lane].push({ at, index: Number(fieldsOf(at)[name === "commands" ? "to" : "index"]) });
+  if (topic === "APPLY" && name !== "unread") applied[lane].push({ at, index: Number(fieldsOf(at)[name === "commands" ? "to" : "index"]) });
   if (topic === "SNAP") recordSnapshot(lane, at);
   // A restarted server applies its log from the beginning.
-  if (topic === "CRASH") { applied[lane].push({ at, index: 0 }); if (name === "start") heard[lane].push(plain[at]); }
+  if (name === "crash" && topic === "CRASH") applied[lane].push({ at, index: 0 });
+  if (name === "start" && topic === "CRASH") heard[lane].push(plain[at]);
 }
 
 const fieldsOf = (at) => Object.fromEntries(strings[ev.detail[at]].split("\n").filter(Boolean).map((text) => {
@@ -41,17 +36,23 @@ const fieldsOf = (at) => Object.fromEntries(strings[ev.detail[at]].split("\n").f
 const lastItem = (list) => list[list.length - 1];
 
 // Records the server's log as of the event `at`. An event contains only the end of the log, from
-// the index `first` on. Earlier entries are looked up in earlier events.
+// the index `first` on. Earlier entries are looked up in earlier events, unless they may have been
+// replaced since, which is the case from the index `replacedFrom` on.
 function recordLogTail(lane, at) {
-  const tail = strings[data.states[ev.state[at]][4]], before = lastItem(logsAt[lane]);
-  if (tail === undefined || before?.tail === tail) return;
+  const [, role, , commit, log] = data.states[ev.state[at]], tail = strings[log], before = lastItem(logsAt[lane]), name = strings[ev.name[at]];
+  if (tail === undefined) return;
+  if (before?.tail === tail && name !== "stored") { before.commit = commit ?? 0; return; }
   const entries = tail.split(" ").filter(Boolean).map((text) => text.split(":").map(Number)), first = entries[0]?.[0] ?? 1;
-  logsAt[lane].push({ at, tail, first, terms: entries.map(([, term]) => term), length: first - 1 + entries.length, snapshot: before?.snapshot ?? 0 });
+  const terms = entries.map(([, term]) => term), snapshot = before?.snapshot ?? 0;
+  // A log that was sampled with `status()` does not show where a follower's entries were replaced.
+  const mayBeReplaced = terms.length === 1 && before !== undefined && strings[role] !== "leader" && terms[0] !== lastItem(before.terms);
+  const replacedFrom = name === "stored" ? Number(fieldsOf(at).from) : mayBeReplaced ? before.commit + 1 : Infinity;
+  logsAt[lane].push({ at, tail, first, terms, replacedFrom, commit: commit ?? 0, length: Math.max(snapshot, first - 1 + entries.length), snapshot });
 }
 
 // Records that the server's log has a new snapshot as of the event `at`.
 function recordSnapshot(lane, at) {
-  const previousLog = lastItem(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
+  const previousLog = lastItem(logsAt[lane]) ?? { tail: "", first: 1, terms: [], commit: 0, length: 0 }, index = Number(fieldsOf(at).index);
   logsAt[lane].push({ ...previousLog, at, length: Math.max(previousLog.length, index), snapshot: index });
 }
 
@@ -59,7 +60,11 @@ function recordSnapshot(lane, at) {
 // it.
 function termAt(lane, moment, index) {
   const logHistory = logsAt[lane];
-  for (let place = lastIndexUpTo(logHistory, moment); place >= 0; place--) if (index >= logHistory[place].first) return logHistory[place].terms[index - logHistory[place].first] ?? null;
+  for (let place = lastIndexUpTo(logHistory, moment); place >= 0; place--) {
+    const { first, terms, replacedFrom } = logHistory[place];
+    if (index >= first) return terms[index - first] ?? null;
+    if (index >= replacedFrom) break;
+  }
   return null;
 }
 
@@ -79,23 +84,6 @@ function serverStateAt(lane, moment) {
     applied: applied[lane][lastIndexUpTo(applied[lane], moment)]?.index ?? 0, silence: moment - lastHeardTime };
 }
 
-// Records that the event `at` cuts or restores the link from one server to another.
-function recordLinkState(at, from, to, isCut) {
-  const linkHistory = cutLinks.get(`${from} ${to}`) ?? [];
-  if ((lastItem(linkHistory)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...linkHistory, { at, isCut }]);
-}
-const recordLinkStateInBothDirections = (at, one, other, isCut) => { recordLinkState(at, one, other, isCut); recordLinkState(at, other, one, isCut); };
-
-// Records the links that a partition cuts. A partition event identifies servers by number, which is
-// ambiguous if there are several groups, so the event is then ignored.
-function recordPartition(at) {
-  const groups = groupsOfServers(), { one, other } = fieldsOf(at);
-  if (groups.length !== 1) return;
-  const sides = [one, other].map((side) => JSON.parse(side).map((server) => data.lanes[groups[0][server]]?.name));
-  for (const here of sides) for (const name of here) for (const peer of sides.flat()) recordLinkStateInBothDirections(at, name, peer, !here.includes(peer));
-}
-
-const isLinkCut = (from, to, moment) => {
-  const linkHistory = cutLinks.get(`${from} ${to}`) ?? [];
-  return linkHistory[lastIndexUpTo(linkHistory, moment)]?.isCut ?? false;
-};
+// Returns whether the link from one lane to another is cut at the time `moment`.
+const isLinkCut = (sender, receiver, moment) => data.cuts.some((cut) => cut.sender === sender && cut.receiver === receiver
+  && plain[cut.from] <= moment && (cut.to === null || plain[cut.to] > moment));

@@ -2,6 +2,13 @@
 // messages as dots that move between them.
 const stageSvg = element("scene");
 const STAGE_WIDTH = 500, STAGE_HEIGHT = 400;
+/**
+ * What `stage.rs` has determined about the displayed run. Captions are indexed by message.
+ * @typedef {{ owner: number, is_in_place: boolean, description: string }} Shard
+ * @typedef {{ captions: [string, string][], shard_tables: { at: number, num: number, shards: Shard[] }[] }} StageFacts
+ * @type {StageFacts}
+ */
+let stageFacts;
 let spots = [], nodes = [], dots = new Map(), drawn = "";
 
 function createSvgElement(name, attributes = {}, ...children) {
@@ -126,10 +133,15 @@ const messageEventTimes = (m) => [messages.send, messages.deliver, messages.repl
 function messageDisappearanceTime(m) {
   if (messages.to[m] < 0 || messages.from[m] < 0) return -1;
   const [sent, delivered, replied, back, lost] = messageEventTimes(m);
-  // An undeliverable message disappears at once, even if its sender finds out only seconds later.
-  if (delivered === null) return lost === null ? end.plain : strings[messages.why[m]] === "undeliverable" ? sent + 1.5 * CLOCK_TICK_MICROS : Math.max(lost, sent + CLOCK_TICK_MICROS);
-  if (replied === null) return delivered;
-  return back ?? (lost === null ? delivered : replied + CLOCK_TICK_MICROS);
+  switch (fateOf(m)) {
+    // An undeliverable message disappears at once, even if its sender finds out only seconds later.
+    case "undeliverable": return sent + 1.5 * CLOCK_TICK_MICROS;
+    case "request_lost": return Math.max(lost, sent + CLOCK_TICK_MICROS);
+    case "reply_lost": return replied === null ? delivered : replied + CLOCK_TICK_MICROS;
+    case "unanswered": return delivered;
+    case "returned": return back;
+    default: return end.plain;
+  }
 }
 
 // Returns how far a request or its reply has travelled, or null while the request is being handled.
@@ -143,15 +155,6 @@ function messageProgressAt(m, moment) {
 
 // Returns the letter that labels the dot of a message with this RPC method.
 const letterForMethod = (method) => (/submit/i.test(method) ? "C" : /vote/i.test(method) ? "V" : /append_entries|heartbeat/i.test(method) ? "A" : /snapshot/i.test(method) ? "S" : method.split(".").pop()[0].toUpperCase());
-
-// Returns a caption for a message, guessed from its method and size. An AppendEntries is long only
-// if it has entries.
-function captionOf(m, isReply) {
-  const method = strings[messages.method[m]], isLong = messages.bytes[m] > 15;
-  if (/vote/i.test(method)) return isReply ? "my vote" : "vote for me";
-  if (/append_entries|heartbeat/i.test(method)) return isReply ? "ok" : isLong ? "write this" : "I lead";
-  return "";
-}
 
 function showMessages(moment) {
   const visibleDotKeys = new Set();
@@ -178,7 +181,7 @@ function buildMessageDot(m, isReply) {
   Object.assign(circle.style, { fill: isReply ? colours.panel : colour, stroke: colour });
   const openMessageMenu = (event) => openMenu(event, nameOfMessage(m, isReply), messageActions(m, isReply), messageLines(m).slice(1));
   const captionElement = createSvgElement("text", { y: 20, class: "words" });
-  captionElement.textContent = captionOf(m, isReply);
+  captionElement.textContent = stageFacts.captions[m][isReply ? 1 : 0];
   dot.append(createSvgElement("circle", { r: 17, class: "hit" }), circle, text, captionElement, createSvgElement("path", { class: "cross" }));
   dot.addEventListener("click", openMessageMenu);
   dot.addEventListener("keydown", (event) => { if (event.key === "Enter") openMessageMenu(event); });
@@ -219,7 +222,7 @@ function showStage() {
   if (key === drawn) return;
   drawn = key;
   for (const link of stageSvg.querySelectorAll("[data-link]")) {
-    const [one, other] = link.dataset.link.split("-").map((lane) => data.lanes[lane].name);
+    const [one, other] = link.dataset.link.split("-").map(Number);
     link.classList.toggle("cut", isLinkCut(one, other, moment) || isLinkCut(other, one, moment));
   }
   showLogs(serverStates);
@@ -238,7 +241,10 @@ function narrationBefore(now) {
 // The topics of the events that are listed as recent, and the maximum length of that list.
 const NOTABLE_TOPICS = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
 // Returns the description of an event, preceded by the name of its lane.
-const describeEvent = (at) => `${ev.lane[at] >= 0 ? `${laneTitle(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
+function describeEvent(at) {
+  const lane = data.lanes[ev.lane[at]], subject = !lane ? "" : lane.kind === "shards" ? `${lane.group}: ` : `${laneTitle(lane)} `;
+  return subject + strings[ev.label[at]];
+}
 // Lists the latest notable events, newest first. Clicking an event jumps to it.
 function showRecentEvents(now) {
   const recent = [];
@@ -248,6 +254,7 @@ function showRecentEvents(now) {
   element("caption").replaceChildren(createTextElement("b", narrationBefore(now)), recent.length ? describeEvent(recent[0]) : "");
   element("recent").replaceChildren(...recent.map((at) => {
     const item = document.createElement("li"), button = createTextElement("button", describeEvent(at));
+    button.title = describeEvent(at);
     button.prepend(createTextElement("span", formatSeconds(ev.t[at])));
     button.addEventListener("click", () => goToEvent(at));
     item.append(button);
@@ -255,58 +262,12 @@ function showRecentEvents(now) {
   }));
 }
 
-// In pixels, the width of one log entry, and the total width of the table's other columns.
-const LOG_CELL_PIXELS = 26, OTHER_COLUMNS_PIXELS = 245;
-// The number of log entries that fit into a table row. It is cached, because measuring forces the
-// browser to lay out the page.
-let cells = 4;
-const updateLogCellsPerRow = () => { cells = Math.max(4, Math.floor((element("inside").clientWidth - OTHER_COLUMNS_PIXELS) / LOG_CELL_PIXELS)); };
-function showLogs(known) {
-  const hasEntries = known.some((server) => server?.length);
-  element("logs").replaceChildren(...groupsOfServers().flatMap((lanes, place) => logTableRowsOfGroup(lanes, known, place === 0)));
-  element("logs-legend").textContent = hasEntries ? "A number is the term of an entry. A thick bottom border means that this server knows it is committed, and a dot that it is applied." : "";
-}
-
-// Returns the table rows of one group, with its own header of log indexes.
-function logTableRowsOfGroup(lanes, known, isFirst) {
-  const longest = Math.max(...lanes.map((lane) => known[lane].length)), first = Math.max(1, longest - cells + 1);
-  const indices = Array.from({ length: Math.min(longest, cells) }, (_, place) => first + place), head = document.createElement("tr");
-  const names = ["server", "role", "term", "voted for", longest ? "" : "log"].map((name) => (isFirst ? name : ""));
-  head.append(...[...names, ...indices].map((text) => createTextElement("th", text)));
-  return [head, ...lanes.map((lane) => logRow(known[lane], lane, indices))];
-}
-
-function logRow(server, lane, indices) {
-  const row = document.createElement("tr"), role = ROLE_LABELS[server.role] ?? "?";
-  row.className = `${server.isDown ? "down" : ""} ${server.role}`;
-  row.append(...[shortServerName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote === -1 ? "–" : server.vote ?? "?"].map((text) => createTextElement("td", text)));
-  row.append(createTextElement("td", !server.isLogKnown ? "?" : server.length || indices.length ? "" : "empty"));
-  for (const index of indices) {
-    const cellOfIndex = document.createElement("td");
-    if (index <= server.length) cellOfIndex.append(logEntryElement(server, index));
-    row.append(cellOfIndex);
-  }
-  return row;
-}
-
-// Returns the element that shows the entry at `index` in a server's log.
-function logEntryElement(server, index) {
-  const term = server.termOf(index), isOld = index <= server.snapshot;
-  const result = createTextElement("span", isOld ? "" : term ?? "?");
-  result.className = ["entry", index <= server.commit && "committed", isOld && "snapshot", index <= server.applied && "applied"].filter(Boolean).join(" ");
-  if (term && !isOld) result.style.background = termColour(term);
-  result.title = isOld ? "in the snapshot" : `entry ${index} of term ${term ?? "?"}${index <= server.commit ? ", committed" : ""}`;
-  return result;
-}
-
 function showClients(now) {
   const lastOperationByClient = new Map();
   operations.forEach((operation, at) => { if (operation.from < now) lastOperationByClient.set(strings[operation.client], at); });
   element("clients").replaceChildren(...[...lastOperationByClient].sort().map(([client, at]) => {
     const operation = operations[at], isOver = operation.to !== null && operation.to < now, item = document.createElement("li");
-    // A trace keeps only the end of a long answer, so mark a list that lacks its start with an
-    // ellipsis.
-    const output = isOver ? (fieldsOf(operation.to).output ?? "").replace(/^(?!\[)(.*\])$/, "… $1") : "", value = fieldsOf(operation.from).value;
+    const output = isOver ? fieldsOf(operation.to).output ?? "" : "", value = fieldsOf(operation.from).value;
     item.append(createTextElement("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, isOver ? `✓ ${output}` : "… waiting for an answer");
     return item;
   }));

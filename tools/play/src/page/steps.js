@@ -7,7 +7,7 @@ const splitIntoSentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
 // Returns the last step whose lines are all in the schedule.
 /** @type {(step?: Step) => Step} */
 function currentStep(step = initialRunSettings.outline) {
-  const isDone = (next) => parseScheduleLines(next.schedule).every(({ text }) => runRequest.lines.some((one) => one.isOn && one.text === text));
+  const isDone = (next) => parseScheduleLines(next.schedule).every(({ text, isOn }) => !isOn || runRequest.lines.some((one) => one.isOn && one.text === text));
   const next = step.next.find(isDone);
   return next ? currentStep(next) : step;
 }

@@ -1,19 +1,50 @@
 // The schedules that have been tried, and their outcomes. They form a tree, because the user can
 // undo a change and try another.
-/** @type {{ about: string, outcome: string, whole: string, isWrong: boolean, text: string, edition: number, parent: number }[]} */
+/**
+ * `build` is the number of the build whose code produced the outcome.
+ * @type {{ about: string, outcome: string, isWrong: boolean, text: string, build: number, parent: number }[]}
+ */
 const triedSchedules = [];
 let current = -1;
 
-// Adds the current schedule and its outcome to `tries` if it is new, and selects it. `about`
-// describes the change, and `before` is the previous run.
-function recordTriedSchedule(about, page, before) {
-  const leaderDescriptions = describeLeaders(), and = groupsOfServers().length > 1 ? ", " : ", then ", isKnown = data.states.length > 0, isSame = isKnown && before && before.leaders.join() === leaderDescriptions.join();
-  const leadersSummary = leaderDescriptions.length > 3 ? `${leaderDescriptions.length} leaders, finally ${lastItem(leaderDescriptions)}` : leaderDescriptions.length ? `leads: ${leaderDescriptions.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
-  const failure = answer.failure?.split("\n")[0], outcome = failure ?? (isSame ? "the same servers lead" : leadersSummary);
-  const existingIndex = triedSchedules.findIndex((one) => one.text === formatScheduleLines(runRequest.lines) && one.edition === edition);
-  if (existingIndex >= 0) current = existingIndex;
-  else current = triedSchedules.push({ about, outcome, whole: failure ?? leadersSummary, isWrong: answer.failure !== null, text: formatScheduleLines(runRequest.lines), edition, parent: current }) - 1;
+// Describes who led in the displayed run, and until when.
+function describeLeaders() {
+  if (!data.states.length) return "the leader is unknown";
+  const leaders = spans.filter((span) => span.kind === "leader"), last = leaders.filter(({ to }) => to === null);
+  const describe = ({ lane, term, to }) => `${shortServerName(lane)} in term ${term}${to === null ? "" : ` until ${formatSeconds(ev.t[to])}`}`;
+  if (leaders.length > 3) return `${leaders.length} leaders; at the end ${last.map(describe).join(", ") || "nobody"}`;
+  return leaders.length ? `leads: ${leaders.map(describe).join(", ")}${last.length ? "" : "; at the end nobody"}` : "nobody leads";
+}
+
+// Records the outcome of the current schedule with the code of this build, and selects it. If the
+// schedule is new, `about` describes the change that led to it.
+function recordTriedSchedule(about, build) {
+  const text = formatScheduleLines(runRequest.lines), existingIndex = triedSchedules.findIndex((one) => one.text === text);
+  const outcome = answer.error ? `not run, because line ${answer.error.line} is invalid` : answer.failure?.split("\n")[0] ?? describeLeaders();
+  const result = { outcome, isWrong: answer.failure !== null, build };
+  current = existingIndex >= 0 ? existingIndex : triedSchedules.push({ about, text, parent: current, ...result }) - 1;
+  Object.assign(triedSchedules[current], result);
   showTriedSchedules();
+  if (!isSaved) storeTriedSchedules();
+}
+
+// The tab keeps the tried schedules across a reload. The address differs for each `lab play`.
+const STORAGE_KEY = `tried schedules at ${location.pathname}`;
+function storeTriedSchedules() {
+  try {
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ triedSchedules, current, buildNumber, isCodeBuilt }));
+  } catch {
+    // The user has turned storage off, or it is full. Only a reload is affected.
+  }
+}
+
+/** @type {() => { triedSchedules: typeof triedSchedules, current: number, buildNumber: number, isCodeBuilt: boolean } | null} */
+function loadTriedSchedules() {
+  try {
+    return JSON.parse(sessionStorage.getItem(STORAGE_KEY));
+  } catch {
+    return null;
+  }
 }
 
 const depthInScheduleTree = (at) => (triedSchedules[at].parent < 0 ? 0 : 1 + depthInScheduleTree(triedSchedules[at].parent));
@@ -29,8 +60,8 @@ const rerunTriedSchedule = (which) => enqueue(() => {
 function showTriedSchedules() {
   element("tries").replaceChildren(...triedSchedules.map((one, at) => {
     const item = document.createElement("li"), button = createTextElement("button", `${one.about} `);
-    const outcome = createTextElement("span", `→ ${one.outcome}`);
-    outcome.className = one.isWrong ? "wrong" : "";
+    const isOutdated = one.build !== buildNumber, outcome = createTextElement("span", `→ ${isOutdated ? "with earlier code: " : ""}${one.outcome}`);
+    outcome.className = isOutdated ? "outdated" : one.isWrong ? "wrong" : "";
     button.append(outcome);
     button.setAttribute("aria-current", String(at === current));
     // Limit the indentation, so that there is room for the text.
@@ -44,86 +75,41 @@ function showTriedSchedules() {
     return item;
   }));
   element("compared").textContent = "";
-  const { outcome, isWrong } = triedSchedules[current];
-  element("outcome").textContent = isWrong ? `✕ ${outcome}` : "✓ no invariant is broken";
-  element("outcome").className = isWrong ? "wrong" : "";
+  const { outcome, isWrong, build } = triedSchedules[current];
+  if (answer.error) showPendingOutcome(`Line ${answer.error.line} is invalid, so the picture shows an earlier run.`);
+  else if (build !== buildNumber) showPendingOutcome("The code has changed since this run.");
+  else showOutcome(isWrong ? `✕ ${outcome}` : "✓ no invariant is broken", isWrong ? "wrong" : "");
 }
+
+// Shows the verdict. With the class `pending`, the picture is marked as outdated.
+function showOutcome(text, className) {
+  Object.assign(element("outcome"), { textContent: text, className });
+  document.body.classList.toggle("outdated", className === "pending");
+  updateButtonsThatNeedRun();
+}
+// Says why there is no verdict on the current schedule and code.
+const showPendingOutcome = (why) => showOutcome(why, "pending");
 
 // Shows the time at which the current run diverges from `other`, and the outcomes of both. The
 // other run is repeated for the comparison, but not shown.
 const compareWithTriedRun = (other) => enqueue(async () => {
-  const otherRunResult = await runSchedule(parseScheduleLines(other.text)), here = data;
-  loadRunData(otherRunResult.data);
-  const otherRunData = currentRunData();
+  element("compared").textContent = await describeDivergence(other).catch((error) => `Not compared: ${error.message}`);
+});
+
+async function describeDivergence(other) {
+  const otherRun = await runSchedule(parseScheduleLines(other.text)), here = data;
+  if (answer.error || otherRun.answer.error) throw new Error("one of the schedules has an invalid line");
+  loadRunData(otherRun.data);
+  const otherRunData = currentRunData(), otherOutcome = otherRun.answer.failure?.split("\n")[0] ?? describeLeaders();
   loadRunData(here);
   const firstDifferingEvent = firstDifference(otherRunData);
   view.parted = firstDifferingEvent === null ? null : plain[firstDifferingEvent] ?? end.plain;
-  const comparisonText = firstDifferingEvent === null ? "Both runs are the same." : `The same until ${formatSeconds(view.parted)}.`;
-  element("compared").textContent = `${comparisonText} Other run: ${other.whole}. Current run: ${triedSchedules[current].whole}.`;
   goToMoment(view.parted ?? playbackState.now);
   redraw();
-});
+  const comparisonText = firstDifferingEvent === null ? "Both runs are the same." : `The same until ${formatSeconds(view.parted)}.`;
+  return `${comparisonText} Other run: ${otherOutcome}. Current run: ${triedSchedules[current].outcome}.`;
+}
 
 element("undo").addEventListener("click", () => rerunTriedSchedule(() => triedSchedules[current]?.parent));
 element("redo").addEventListener("click", () => rerunTriedSchedule(() => latestChildScheduleOf(current)));
 Object.assign(KEYBOARD_SHORTCUTS, { u: () => element("undo").click(), r: () => element("redo").click() });
-
-// --- Saving ---
-
-function download(name, text, kind) {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([text], { type: kind }));
-  link.download = name;
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 1000);
-}
-
-const scheduleFileName = () => `${initialRunSettings.test}.schedule`;
-const replayCommand = () => `make test-${initialRunSettings.part} TEST=${initialRunSettings.test} SEED=${runRequest.seed} ARGS='--schedule ${scheduleFileName()}'`;
-const scheduleFileContents = () => `# ${replayCommand()}\n${formatScheduleLines(runRequest.lines)}`;
-
-element("copy").addEventListener("click", async () => {
-  const text = `cat > ${scheduleFileName()} <<'END'\n${formatScheduleLines(runRequest.lines)}END\n${replayCommand()}\n`;
-  await navigator.clipboard.writeText(text);
-  element("copy").textContent = "copied";
-  setTimeout(() => { element("copy").textContent = "copy as command"; }, 1500);
-});
-element("save").addEventListener("click", () => download(scheduleFileName(), scheduleFileContents(), "text/plain"));
-element("save-page").addEventListener("click", () => download(`${initialRunSettings.test}.html`, buildStandalonePage(), "text/html"));
-element("save-all").addEventListener("click", async () => {
-  element("kept").textContent = "Running every fault …";
-  const errorText = await fetchAllRuns().then((runs) => { download(`${initialRunSettings.test}.html`, buildStandalonePage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
-  element("kept").textContent = errorText;
-});
-
-// Fetches one run for each fault that can be added, so that a saved page can offer those faults.
-async function fetchAllRuns() {
-  const response = await fetch("all-runs", { method: "POST", body: requestBodyOf(runRequest.lines, { faults: 1 }) }), runs = await response.text();
-  if (!response.ok) throw new Error(runs);
-  return runs;
-}
-
-// Asks for a name before the run is saved as a test.
-const testNameForm = element("naming"), testName = element("test-name");
-element("save-test").addEventListener("click", () => {
-  testNameForm.hidden = !testNameForm.hidden;
-  testName.value ||= lastItem(runRequest.lines)?.text.split(": ").pop() ?? "no faults";
-  testName.select();
-});
-testNameForm.addEventListener("submit", async (event) => {
-  event.preventDefault();
-  const response = await fetch("test", { method: "POST", body: requestBodyOf(runRequest.lines, { name: testName.value }) }), reply = await response.text();
-  element("kept").textContent = response.ok ? `Saved. To run it: ${reply}` : `Not saved: ${reply}`;
-  testNameForm.hidden = response.ok;
-});
-
-// Returns a copy of this page that opens with the current run. `runs` holds the runs that can
-// follow it.
-function buildStandalonePage(runs = "") {
-  const copy = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)), safe = (value) => JSON.stringify(value).replaceAll("<", "\\u003c");
-  copy.querySelector("#data").textContent = safe(data);
-  copy.querySelector("#played").textContent = safe({ ...initialRunSettings, schedule: formatScheduleLines(runRequest.lines), outline: { ...currentStep(), next: [] }, answer, moment: playbackState.now, isSaved: true });
-  copy.querySelector("#runs").textContent = runs;
-  for (const id of ["errors", "lines", "tries", "scene", "topics", "servers", "clients", "what", "searched"]) copy.querySelector(`#${id}`).replaceChildren();
-  return `<!DOCTYPE html>\n${copy.outerHTML}`;
-}

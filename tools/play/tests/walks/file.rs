@@ -4,10 +4,6 @@ use std::{fs, path::Path};
 
 use test_support::{PlayPage, PlayServer, run_lab_expecting_code};
 
-/// A JavaScript expression for all events of the current run, with their times, servers and
-/// details.
-const ALL_EVENTS_EXPRESSION: &str = "Array.from({ length: COUNT }, (_, at) => [ev.t[at], ev.lane[at], ...[ev.name, ev.label, ev.detail].map((column) => strings[column[at]])].join())";
-
 /// Opens a file without a network. If there is no browser, prints a note and returns `None`.
 fn open_page_offline(file: &Path) -> Option<PlayPage> {
     let mut stage = PlayPage::open_address(&format!("file://{}", file.display()))?;
@@ -25,7 +21,7 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     run_lab_expecting_code(0, &["play", "2A", "--faults=2", "--save", &file.display().to_string()]);
     assert!(fs::metadata(&file).expect("it is written").len() <= 1_000_000);
     let Some(mut stage) = open_page_offline(&file) else { return };
-    let first = stage.visit.evaluate(ALL_EVENTS_EXPRESSION);
+    let first = stage.events();
 
     let leader = stage.leader_name();
     stage.click_server_menu_item(&leader, ": crash");
@@ -37,15 +33,20 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     );
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 0");
-    assert_eq!(stage.visit.evaluate(ALL_EVENTS_EXPRESSION), first);
+    assert_eq!(stage.events(), first);
 
     stage.click_until("#previous", "document.querySelector('[data-message^=request_vote]')");
     stage.click_menu_item("[data-message^=request_vote]", ": lost");
     stage.click_until("#next", "document.querySelector('.server.leader')");
     stage.click_server_menu_item(&leader, ": crash");
-    let both = stage.visit.evaluate(ALL_EVENTS_EXPRESSION);
+    let both = stage.events();
     let schedule = stage.visit.evaluate("formatScheduleLines(runRequest.lines)");
     assert_eq!(schedule.as_str().map(|text| text.lines().count()), Some(2), "{schedule}");
+    // The second fault was recorded only in runs with the first, which therefore cannot be removed.
+    stage.visit.wait_for("document.querySelector('#lines li:last-child button:enabled')");
+    let offered = "Promise.all([...document.querySelectorAll('#lines button')].map(async (button, place) =>
+        button.disabled !== await isRunInSavedPage(runRequest.lines.toSpliced(place, 1)))).then(String)";
+    assert_eq!(stage.visit.evaluate(offered), "true,true");
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 2 && runRequest.lines.length === 1");
     stage.assert_no_errors();
@@ -56,7 +57,7 @@ fn a_saved_page_combines_two_faults_without_a_server() {
         PlayServer::new(&["TestPlay2A", "--seed=1", "--schedule", &by_hand.display().to_string()]);
     stage.visit.emulate_network_and_cpu(false, 1);
     stage.navigate_to(&served.address);
-    assert_eq!(stage.visit.evaluate(ALL_EVENTS_EXPRESSION), both);
+    assert_eq!(stage.events(), both);
 }
 
 /// The files from both save buttons open without the server.
@@ -65,15 +66,16 @@ fn a_saved_page_opens_from_disk() {
     let served = PlayServer::new(&["2B"]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
     let leader = stage.leader_name();
-    let pages = ["buildStandalonePage()", "fetchAllRuns().then(buildStandalonePage)"]
-        .map(|page| stage.visit.evaluate(page));
+    let events = stage.events();
+    let pages = ["#save-page", "#save-all"].map(|button| stage.click_and_receive(button));
     drop(served);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for (page, offers) in pages.iter().zip([0, 3]) {
         let file = folder.path().join("saved.html");
-        fs::write(&file, page.as_str().expect("a page is text")).expect("it can be written");
+        fs::write(&file, page).expect("it can be written");
         stage.navigate_to(&format!("file://{}", file.display()));
-        assert_eq!(stage.leader_name(), leader);
+        assert_eq!((stage.leader_name(), stage.events()), (leader.clone(), events.clone()));
+        assert_eq!(stage.text("#kept"), "", "a saved page must not show the progress of saving");
         assert!(stage.is_true(
             "runRequest.lines.length === 3 && !document.querySelector('#lines input:enabled')"
         ));
@@ -119,4 +121,17 @@ fn figure_8_ends_with_the_documented_logs() {
         }
         assert_eq!(stage.visit.evaluate(logs), expected, "{choices:?}");
     }
+}
+
+/// The description of this run asks the reader to crash a follower, and promises a snapshot for it.
+#[test]
+fn a_follower_that_starts_again_gets_a_snapshot() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let file = folder.path().join("2D.html");
+    run_lab_expecting_code(0, &["play", "2D", "--save", &file.display().to_string()]);
+    let Some(mut stage) = open_page_offline(&file) else { return };
+    let has_snapshot = |stage: &mut PlayPage| stage.events().concat().contains("installs snapshot");
+    assert!(!has_snapshot(&mut stage));
+    stage.click_menu_item(".server.follower", ": crash for 500 ms");
+    assert!(has_snapshot(&mut stage));
 }

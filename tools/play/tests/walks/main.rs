@@ -5,8 +5,12 @@
 //! check-zoo` has the tests that need a buggy solution, and `make check-handout` those that edit
 //! source files.
 
+mod diagram;
 mod file;
 mod fingers;
+mod recorded;
+mod stage;
+mod verdicts;
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -90,7 +94,7 @@ fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
     let name = stage.visit.evaluate(&format!("document.querySelector('{last}').dataset.message"));
     let name = name.as_str().expect("it has a name").to_owned();
     stage.click_menu_item(last, ": lost");
-    let last = "document.querySelector('#lines li:last-child input[type=text]').value";
+    let last = "document.querySelector('#lines li:last-child textarea').value";
     assert_eq!(stage.visit.evaluate(last), format!("{name}: lost"), "{part}");
     assert!(stage.is_true("messages.why.some((why) => strings[why] === 'request lost')"), "{part}");
     let leader = stage.leader_name();
@@ -120,13 +124,14 @@ fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
 /// At the end of each lab's default schedule, the page shows that the clients got their answers.
 #[test]
 fn the_page_shows_that_clients_received_replies() {
-    for_each_play_page(&["2B", "3A"], |stage, part| {
+    for_each_play_page(&["2B", "3A", "4B"], |stage, part| {
         let is_seen = match part {
             "2B" => "logsAt.some((list) => lastItem(list)?.length > 0)",
             _ => "clients.textContent.includes('✓')",
         };
         stage.visit.evaluate("goToMoment(end.plain)");
         assert!(stage.is_true(is_seen), "{part}");
+        assert!(!stage.is_true("document.querySelector('.server.down')"), "{part}");
         assert!(!stage.is_true("operations.some((operation) => operation.to === null)"), "{part}");
     });
 }
@@ -188,7 +193,7 @@ fn a_search_starts_at_the_shown_time() {
     stage.disable_autoplay();
     stage.visit.evaluate("goToMoment(plain[messages.back[0]])");
     stage.visit.click("#find");
-    stage.visit.wait_for("triedSchedules.length === 2 && !finding");
+    stage.visit.wait_for("triedSchedules.length === 2 && searched.textContent");
     assert!(stage.is_true(
         "lastItem(runRequest.lines).text === 'reply to add 2 from client to counter: lost'"
     ));
@@ -262,7 +267,7 @@ fn dragging_an_arrow_delays_its_message_and_the_runs_can_be_compared() {
 
 /// Drags the end of an arrow 60 pixels to the right, which must add a line to the schedule.
 fn drag_arrow_end(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f64), (f64, f64))) {
-    let arrow = "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > DRAGGABLE_ARROW_PIXELS_MIN && one.x1 < view.width - 100)";
+    let arrow = "arrowsDrawn.find((one) => one.end === 'head' && one.x1 - one.x0 > DRAGGABLE_ARROW_PIXELS_MIN && one.x1 < view.width - 100)";
     stage.visit.wait_for(&format!("!waiting && {arrow}"));
     let place = stage.visit.evaluate(&format!(
         "(() => {{ const box = canvas.getBoundingClientRect(), one = {arrow}; return [box.x + one.x1, box.y + one.y1]; }})()"
@@ -302,7 +307,8 @@ fn the_page_works_with_the_keyboard_alone() {
     }
     stage.visit.wait_for("triedSchedules.length === 2");
     assert!(stage.is_true("runRequest.lines[0].text.endsWith(': crash for 500 ms')"));
-    assert!(stage.is_true(is_leader), "the keyboard focus must stay on the leader");
+    let has_crashed = "document.activeElement.matches('.server.down')";
+    assert!(stage.is_true(has_crashed), "the keyboard focus must stay on that server");
     stage.visit.press_key("u");
     stage.visit.wait_for("current === 0 && runRequest.lines.length === 0");
 }

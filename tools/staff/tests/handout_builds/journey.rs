@@ -14,7 +14,7 @@ use crate::{
     commands::{check_watch, run_make},
     milestones, page_commands,
     play::{copy_solution_into_handout, read},
-    results,
+    replays, results,
     workspace::{Workspace, make_in, run, setting},
 };
 
@@ -82,6 +82,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     }
     // By now nearly all programs that the commands need have been built.
     page_commands::check_commands_on_pages(workspace, &handout, &scope);
+    replays::check_replays_of_played_runs(workspace, edition);
     if is_thorough {
         edit_library(workspace, raft, |text| text + BROKEN_LINE);
         let progress = run_make(workspace, 0, &["progress"]);

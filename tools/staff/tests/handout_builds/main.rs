@@ -18,6 +18,7 @@
 //! | `milestones` | checks `make next` during that journey |
 //! | `page_commands` | tries every command on the pages of a whole course |
 //! | `play` | checks that `make play-2A` follows the student's edits |
+//! | `replays` | checks that what the page of `make play` hands out repeats its run |
 //! | `planted_bugs` | checks that the report of a failed test leads to its cause |
 //! | `warnings` | checks that the compiler warns of real mistakes |
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
@@ -35,6 +36,7 @@ mod page_commands;
 mod planted_bugs;
 mod play;
 mod released;
+mod replays;
 mod results;
 mod updated;
 mod warnings;

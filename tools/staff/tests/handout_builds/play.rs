@@ -45,18 +45,31 @@ pub(super) fn check_play_page(workspace: &Workspace) {
         "element('compiler').textContent.includes('raft/src/lib.rs:{line}')"
     ));
 
+    assert!(stage.is_true("element('outcome').className === 'pending'"), "the verdict is outdated");
+    stage.add_lines("2 at 1 ms: cut for 1 ms");
+    stage.navigate_to(&served.address);
+    assert!(stage.is_true("element('outcome').className === 'pending'"), "also after a reload");
+    stage.visit.click("#undo");
+    stage.wait_until_true("runRequest.lines.length === 1");
+
     fs::write(&library, text).expect("it can be written");
     fs::write(&election, rules.replace(LEADER_PANIC_EDIT[0], LEADER_PANIC_EDIT[1]))
         .expect("it can be written");
     stage.wait_until_true("element('outcome').textContent.includes('index out of bounds')");
     assert_contains_all(&stage.text("#outcome"), &["raft/src/election.rs:"]);
 
-    let test = save_as_test(&mut stage);
+    let test = save_as_test(&mut stage, "one step too far");
     let test: Vec<&str> = test.split_whitespace().skip(1).collect();
     assert_contains_all(&run_make(workspace, 2, &test), &["index out of bounds"]);
     fs::write(&election, rules).expect("it can be written");
     stage.wait_until_true("element('outcome').className === ''");
     assert_contains_all(&run_make(workspace, 0, &test), &["... Passed"]);
+    stage.wait_until_true(
+        "element('code').textContent === '' && element('outcome').className === ''",
+    );
+    assert_contains_all(&stage.text("#tries li"), &["with earlier code"]);
+    stage.visit.click("#undo");
+    stage.wait_until_true("runRequest.lines.length === 0");
 
     // This solution writes no events itself. They are derived from its `status()`.
     run_make(
@@ -96,11 +109,11 @@ fn crash_leader_and_wait_for_election(stage: &mut PlayPage) {
 }
 
 /// Saves the run as a test, and returns the command that runs it.
-fn save_as_test(stage: &mut PlayPage) -> String {
+pub(super) fn save_as_test(stage: &mut PlayPage, name: &str) -> String {
     stage.visit.click("#save-test");
-    stage.visit.type_text("one step too far");
+    stage.visit.type_text(name);
     stage.visit.press_key("Enter");
-    stage.visit.wait_for("element('kept').textContent");
+    stage.visit.wait_for("/aved/.test(element('kept').textContent)");
     let printed = stage.text("#kept");
     printed.strip_prefix("Saved. To run it: ").unwrap_or_else(|| panic!("{printed}")).to_owned()
 }

@@ -43,6 +43,6 @@ impl Sim {
             is_graded: false,
             has_blocking_note: false,
         };
-        Sim::new(spec, "", RunOutput::terminal(), Checks::new(true), scheduler)
+        Sim::new(spec, None, RunOutput::terminal(), Checks::new(true), scheduler)
     }
 }

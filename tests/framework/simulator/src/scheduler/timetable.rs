@@ -36,6 +36,11 @@ impl FollowedSchedule {
         decisions.filter_map(|(place, decision)| to_timed_action(place, decision)).collect()
     }
 
+    /// Returns the action's line in the schedule.
+    pub(crate) fn line_of_action(&self, due: &TimedAction) -> String {
+        self.schedule.decisions()[due.place].to_string()
+    }
+
     /// Records that the action happens now.
     pub(crate) fn record_action_start(&self, due: &TimedAction) {
         self.met.lock()[due.place] = true;

@@ -44,7 +44,7 @@ function goToEvent(at) {
 }
 
 function selectEvent(at) {
-  Object.assign(view, { selected: at, selectedMessage: null, cursor: positionOfEvent(at) });
+  Object.assign(view, { selected: at, selectedMessage: messageOf[at] >= 0 ? messageOf[at] : null, cursor: positionOfEvent(at) });
   updateStatePanel();
 }
 
@@ -169,8 +169,8 @@ function scrollViewBy(share) {
   redraw();
 }
 // The keys that a focused control needs for itself, and that therefore are not shortcuts: Space for
-// a checkbox, arrows for a slider, and every key for a text field.
-const KEYS_USED_BY_CONTROLS = { checkbox: /^ $/, SUMMARY: /^ $/, range: /^Arrow/, text: /./, search: /./ };
+// a button or a checkbox, arrows for a slider, and every key for a text field.
+const KEYS_USED_BY_CONTROLS = { button: /^ $/, submit: /^ $/, checkbox: /^ $/, SUMMARY: /^ $/, range: /^Arrow/, text: /./, textarea: /./, search: /./ };
 // Returns whether the focused control needs this key.
 const isKeyUsedByFocusedControl = ({ target, key }) => KEYS_USED_BY_CONTROLS[target.type ?? target.tagName]?.test(key);
 window.addEventListener("keydown", (event) => {
@@ -216,7 +216,8 @@ function updatePageTitle() {
 // Shows the run's summary and its suspect events in the page's header.
 function updatePageHeader() {
   const unreadableLinesNote = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
-  element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${formatSeconds(end.plain)}${unreadableLinesNote}`;
+  const crashNote = data.ineffective ? ` · ${data.ineffective} events that servers wrote after their crash had no effect, and are omitted` : "";
+  element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${formatSeconds(end.plain)}${unreadableLinesNote}${crashNote}`;
   document.body.classList.toggle("processes", hasProcesses());
   element("jump").hidden = data.failure === null;
   element("suspect").hidden = element("failure").hidden = !data.suspects.length;
@@ -224,13 +225,14 @@ function updatePageHeader() {
 }
 
 // Points the history link at the selected moment in the page that shows why the history is not
-// linearizable.
+// linearizable. If `time` is null, that page opens at the wrong operation.
 function updateHistoryLink(time) {
   const link = element("history");
   link.hidden = data.history === null;
   if (data.history === null) return;
   const address = data.history.split("/").map(encodeURIComponent).join("/");
-  link.href = `${address}#t=${(time / 1e6).toFixed(6)}`;
+  link.href = time === null ? address : `${address}#t=${(time / 1e6).toFixed(6)}`;
+  link.textContent = `${time === null ? "" : "this moment in "}the history of the clients`;
 }
 
 // Applies a link to a moment, such as #t=0.522&span=0.01&event=LEADER&fold. Returns whether the
@@ -275,14 +277,26 @@ function showFirstWrongEvent() {
   const firstWrongEvent = data.suspects.length ? data.suspects[0].at : data.failure;
   let first = firstWrongEvent;
   for (let words = 0; first > 0 && words < EVENTS_SHOWN_BEFORE_WRONG_EVENT; first--) if (!isFolded(first)) words++;
+  // If the wrong event is an answer, show the whole operation.
+  first = Math.min(first, operations.find((operation) => operation.to === firstWrongEvent)?.from ?? first);
   const from = positionOfEvent(first), to = positionOfEvent(firstWrongEvent);
   showRange(from - (to - from) * 0.03, to + (to - from) * 0.06 + CLOCK_TICK_MICROS);
   selectEvent(firstWrongEvent);
 }
 
+const systemPrefersDark = window.matchMedia("(prefers-color-scheme: dark)");
+// Switches between light and dark colours.
+function setDarkTheme(isDark) {
+  document.documentElement.classList.toggle("dark", isDark);
+  readColours();
+  document.dispatchEvent(new Event("theme"));
+  redraw();
+}
+
 // Loads the run from the page, and sets up the initial view.
 function initializePage() {
   loadRunData(JSON.parse(element("data").textContent));
+  document.documentElement.classList.toggle("dark", systemPrefersDark.matches);
   readColours();
   updatePageTitle();
   updatePageHeader();
@@ -309,5 +323,5 @@ element("jump").addEventListener("click", showFailure);
 element("fold").addEventListener("change", () => setFold(element("fold").checked));
 window.addEventListener("resize", () => { updateViewWidth(); zoom(1); });
 window.addEventListener("hashchange", () => { showMomentFromUrl(); updateStatePanel(); redraw(); });
-window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => { readColours(); redraw(); });
+systemPrefersDark.addEventListener("change", () => setDarkTheme(systemPrefersDark.matches));
 initializePage();

@@ -1,18 +1,19 @@
 //! The page's data, stored as columns of numbers with every string interned. 200,000 objects with
 //! named fields would be ten times as large.
 
-use std::thread;
+use std::{collections::HashMap, thread};
 
 use serde::Serialize;
 
 use super::{
+    cuts::{self, LinkCut},
     lanes::{Lane, Lanes},
     messages::Messages,
     once::{Interner, Strings},
     spans::{self, Operation, Span},
     suspects::{self, Suspect},
 };
-use crate::{Event, Name, TOPICS, Trace, fold};
+use crate::{Event, EventKind, Fate, Name, TOPICS, Trace, fold};
 
 /// The interned contents of events. Most events repeat the contents of others, including those of
 /// other runs of the same test.
@@ -21,6 +22,7 @@ pub struct Said {
     pub(super) strings: Strings,
     pub(super) rows: Interner<Row>,
     pub(super) states: Interner<State>,
+    pub(super) fates: Interner<Fate>,
 }
 
 /// All data of the page except the interned contents, which are in [`Said`].
@@ -33,11 +35,14 @@ pub(super) struct Page {
     pub(super) clock: protocol::Clock,
     /// The numbers of the damaged lines, which the diagram omits.
     pub(super) broken: Vec<usize>,
+    /// The number of events that servers wrote after their crash, which the diagram omits.
+    pub(super) ineffective: usize,
     pub(super) lanes: Vec<Lane>,
     pub(super) topics: Vec<String>,
     pub(super) events: Events,
     pub(super) messages: Messages,
     pub(super) spans: Vec<Span>,
+    pub(super) cuts: Vec<LinkCut>,
     pub(super) operations: Vec<Operation>,
     /// The event with which the test failed.
     pub(super) failure: Option<usize>,
@@ -87,9 +92,7 @@ pub(super) struct State(u64, usize, Option<i64>, Option<u64>, Option<usize>);
 
 impl Page {
     pub(super) fn new(trace: &Trace, history: Option<String>, said: &mut Said) -> Page {
-        // On the real clock, threads may have written their events out of order.
-        let mut order: Vec<&Event> = trace.events.iter().collect();
-        order.sort_by_key(|event| event.micros());
+        let order = trace.effective_events();
         let lanes = Lanes::new(trace);
         // Encoding and analysing the events take about equally long and the user waits for both, so
         // run them in parallel.
@@ -98,11 +101,13 @@ impl Page {
                 (
                     find_suspects_and_folds(trace, &order),
                     spans::find_spans(order.iter().copied(), &lanes),
+                    cuts::find_cuts_and_minorities(&order, &lanes),
                 )
             });
             let page = Page::new_without_analysis(trace, &order, &lanes, said);
-            let ((suspects, folds), spans) = judged.join().expect("the analysis accepts any event");
-            Page { suspects, folds, spans, history, ..page }
+            let ((suspects, folds), spans, (cuts, minorities)) =
+                judged.join().expect("the analysis accepts any event");
+            Page { suspects, folds, spans: [spans, minorities].concat(), cuts, history, ..page }
         });
         Page { lanes: lanes.list, ..page }
     }
@@ -121,8 +126,10 @@ impl Page {
             seed: trace.header.seed.to_string(),
             clock: trace.header.clock,
             broken: trace.broken.iter().map(|(line, _)| *line).collect(),
-            messages: Messages::new(order, lanes, &mut said.strings),
+            ineffective: trace.events.len() - order.len(),
+            messages: Messages::new(order, lanes, said),
             spans: Vec::new(),
+            cuts: Vec::new(),
             operations: spans::find_client_operations(order.iter().copied(), &mut said.strings),
             failure: suspects::index_of_failure_event(order),
             suspects: Vec::new(),
@@ -176,8 +183,9 @@ fn intern_topics(events: &[&Event]) -> (Vec<String>, Vec<usize>) {
 
 /// Builds the event columns. `topics` holds the topic index of each event.
 fn event_columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) -> Events {
-    let (mut columns, Said { strings, rows, states }) = (Events::default(), said);
+    let (mut columns, Said { strings, rows, states, .. }) = (Events::default(), said);
     let (mut t, mut line, nothing) = (0, 0, strings.intern(""));
+    let mut last_states: HashMap<&str, State> = HashMap::new();
     for (event, &topic) in events.iter().zip(topics) {
         columns.t.push(event.micros() - t);
         columns.line.push(index_to_i64(event.line) - line);
@@ -185,14 +193,30 @@ fn event_columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut 
         let name = strings.intern(event.name());
         // A message's details are stored with the message.
         let is_message = event.is_message_step();
+        let lane = lanes.lane_of_event(event);
         let (label, detail) = if is_message {
             (name, nothing)
         } else {
-            (strings.intern(&*event.label()), strings.intern(&*event.format_details()))
+            let mut details = event.format_details();
+            // The lane of a group does not show which of its servers wrote the event.
+            if let Some(server) = event.text(Name::Server)
+                && lane != lanes.lane_of_server(server)
+            {
+                details += &format!("server: {server}\n");
+            }
+            (strings.intern(&*event.label()), strings.intern(&*details))
         };
-        let state = reported_raft_state(event, strings)
-            .map_or(-1, |state| index_to_i64(states.intern(&state)));
-        let lane = lanes.lane_of_event(event).map_or(-1, index_to_i64);
+        let mut state = reported_raft_state(event, strings);
+        if event.topic() == "CRASH" && event.kind() == EventKind::Crashes {
+            // The role does not survive a crash, even if the next instance reports nothing.
+            state = last_states.remove(event.server()).map(|State(term, _, vote, commit, log)| {
+                State(term, strings.intern("unknown"), vote, commit, log)
+            });
+        } else if let Some(state) = &state {
+            last_states.insert(event.server(), state.clone());
+        }
+        let state = state.map_or(-1, |state| index_to_i64(states.intern(&state)));
+        let lane = lane.map_or(-1, index_to_i64);
         columns.row.push(rows.intern(&Row { topic, lane, state, name, label, detail }));
     }
     columns

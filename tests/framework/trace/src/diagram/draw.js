@@ -31,7 +31,8 @@ let rank, whole;
 function prepareDrawing() {
   suspectAt = new Map(data.suspects.map((suspect) => [suspect.at, suspect.why]));
   rank = data.topics.map((topic) => TOPICS_BY_PRIORITY.indexOf(topic));
-  whole = Array.from({ length: COUNT }, (_, at) => at).filter((at) => ev.lane[at] < 0 && !isHop[at]);
+  whole = [];
+  for (let at = 0; at < COUNT; at++) if (ev.lane[at] < 0 && !isHop[at]) whole.push(at);
 }
 // The clickable shapes of the last drawing.
 let marksDrawn = [], arrowsDrawn = [], barsDrawn = [];
@@ -65,7 +66,7 @@ function readColours() {
   const style = getComputedStyle(document.documentElement);
   const names = ["panel", "ink", "soft", "line", "stripe", "request", "reply", "vote", "snapshot", "lost", "down", "client"];
   colours = Object.fromEntries(names.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
-  colours.dark = window.matchMedia("(prefers-color-scheme: dark)").matches && !isBeingPrinted();
+  colours.dark = document.documentElement.classList.contains("dark") && !isBeingPrinted();
 }
 
 // Returns whether the page is being printed.
@@ -196,24 +197,34 @@ const spanDrawersByKind = {
   down: drawInactiveSpan,
   paused: drawInactiveSpan,
   ended: drawInactiveSpan,
-  cut(pen, span, left, width) {
-    pen.strokeStyle = colours.lost;
-    pen.setLineDash([5, 4]);
-    pen.lineWidth = 1.5;
-    pen.strokeRect(left, laneTop[span.lane] + 4, width, laneHeight[span.lane] - 8);
-    pen.setLineDash([]);
-    pen.lineWidth = 1;
+  cut: drawDashedFrame,
+  minority(pen, span, left, width) {
+    drawDashedFrame(pen, span, left, width);
+    pen.font = FONT_SMALL;
+    if (laneHeight[span.lane] >= 44) drawTextInsideBar(pen, "in a minority", left, width, laneTop[span.lane] + laneHeight[span.lane] - 12);
+    pen.font = FONT;
   },
 };
+
+// Draws a period in which a server is cut off, from all others or from a majority.
+function drawDashedFrame(pen, span, left, width) {
+  pen.strokeStyle = colours.lost;
+  pen.setLineDash(span.kind === "cut" ? [5, 4] : [2, 3]);
+  pen.lineWidth = 1.5;
+  pen.strokeRect(left, laneTop[span.lane] + 4, width, laneHeight[span.lane] - 8);
+  pen.setLineDash([]);
+  pen.lineWidth = 1;
+}
 
 function drawOperations(pen, range) {
   barsDrawn = [];
   const lane = data.lanes.findIndex((other) => other.kind === "clients");
   if (!isVisible(lane) || !topicShown[data.topics.indexOf("CLIENT")]) return;
-  const rowRightEdges = new Float64Array(OPERATION_ROWS_MAX).fill(-1);
+  const rowRightEdges = new Float64Array(rows).fill(-1), rings = [];
   operations.forEach((operation, at) => {
     const [from, to] = [positionOfEvent(operation.from), operation.to === null ? endPosition() : positionOfEvent(operation.to)];
-    if (to < range.from || from > range.to || x(to) < rowRightEdges[rowOf[at]]) return;
+    const isSelected = view.selected !== null && (view.selected === operation.from || view.selected === operation.to);
+    if (to < range.from || from > range.to || (!isSelected && x(to) < rowRightEdges[rowOf[at]])) return;
     const left = Math.max(x(from), GUTTER_WIDTH - 9), width = Math.max(1.5, Math.min(x(to), view.width + 9) - left);
     const top = laneTop[lane] + 7 + rowOf[at] * 11;
     rowRightEdges[rowOf[at]] = left + width + 0.5;
@@ -221,7 +232,10 @@ function drawOperations(pen, range) {
     pen.fillRect(left, top, width - 0.7, 9);
     if (width > 60) { pen.font = FONT_TINY; drawTextInsideBar(pen, strings[operation.text], left, width, top + 4.5); }
     barsDrawn.push({ left, top, width, operation: at });
+    if (suspectAt.has(operation.to)) rings.push([x(to), top + 4.5, colours.lost]);
+    if (isSelected) rings.push([x(positionOfEvent(view.selected)), top + 4.5, colours.ink]);
   });
+  rings.forEach(([left, y, colour]) => drawRingAroundMark(pen, left, y, colour));
   pen.font = FONT;
 }
 
@@ -266,16 +280,15 @@ function chooseMarks(lane, range, chosen) {
 
 function drawMark(pen, at) {
   const left = x(positionOfEvent(at)), lane = ev.lane[at], y = laneCentreY(lane), topic = topicOf(at);
-  const isClients = data.lanes[lane].kind === "clients";
-  if (!isClients) {
-    pen.fillStyle = topicColour(topic);
-    pen.beginPath();
-    if (isElection(at)) addStarToPath(pen, left, y, 8); else pen.arc(left, y, topic === "PERSIST" || topic === "APPLY" ? 2.2 : 3.6, 0, 7);
-    pen.fill();
-    marksDrawn.push({ x: left, y, at });
-  }
-  if (suspectAt.has(at)) drawRingAroundMark(pen, left, y, colours.lost);
+  // A client's events are the ends of its operation's bar.
+  if (data.lanes[lane].kind === "clients") return;
+  pen.fillStyle = topicColour(topic);
+  pen.beginPath();
+  if (isElection(at)) addStarToPath(pen, left, y, 8); else pen.arc(left, y, topic === "PERSIST" || topic === "APPLY" ? 2.2 : 3.6, 0, 7);
+  pen.fill();
+  marksDrawn.push({ x: left, y, at });
   if (at === view.selected) drawRingAroundMark(pen, left, y, colours.ink);
+  if (suspectAt.has(at)) drawRingAroundMark(pen, left, y, colours.lost);
 }
 
 // Adds the outline of a five-pointed star to the current path.
@@ -304,7 +317,7 @@ function drawEventsAcrossAllLanes(pen, range) {
     return position >= range.from && position <= range.to && topicShown[ev.topic[at]] && !isFolded(at);
   });
   const labelOf = (at) => {
-    const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width;
+    const text = shortenToWidth(pen, strings[ev.label[at]], view.width - GUTTER_WIDTH - 12), pixelWidth = pen.measureText(text).width;
     const from = Math.min(x(positionOfEvent(at)) + 5, view.width - pixelWidth - 6);
     return { text, from, to: from + pixelWidth + 12 };
   };
@@ -351,6 +364,9 @@ function drawCursor(pen) {
 
 const laneTitle = ({ kind, name, group }) => (kind === "shards" ? `${group}: shards` : /^\d+$/.test(name) ? `server ${name}` : name);
 
+// On a phone, the gutter has room only for the part of a title that differs between lanes.
+const shortLaneTitle = (lane) => (GUTTER_WIDTH < 100 ? (lane.kind === "shards" ? "shards" : laneTitle(lane).replace(/^server-/, "")) : laneTitle(lane));
+
 // Draws the names of the lanes at the left edge.
 function drawGutter(pen) {
   pen.fillStyle = colours.panel;
@@ -362,7 +378,7 @@ function drawGutter(pen) {
     pen.fillStyle = colours.ink;
     if (view.lane === at) pen.fillRect(GUTTER_WIDTH - 4, laneTop[at] + 4, 4, laneHeight[at] - 8);
     pen.font = view.lane === at ? `bold ${FONT}` : FONT;
-    pen.fillText(laneTitle(lane), GUTTER_WIDTH - 10, laneCentreY(at));
+    pen.fillText(shortLaneTitle(lane), GUTTER_WIDTH - 10, laneCentreY(at), GUTTER_WIDTH - 12);
     pen.font = FONT;
     if (lane.group !== group && lane.group) {
       pen.fillStyle = colours.soft;
@@ -379,7 +395,7 @@ function drawOverview(range) {
   const servers = data.lanes.map((lane, index) => index).filter((index) => data.lanes[index].kind === "server");
   const pixelHeight = (OVERVIEW_HEIGHT - 8) / Math.max(1, servers.length);
   for (const span of spans) {
-    if (span.kind === "candidate" || span.kind === "cut") continue;
+    if (span.kind === "candidate" || span.kind === "cut" || span.kind === "minority") continue;
     const [from, to] = [positionOfEvent(span.from), span.to === null ? all : positionOfEvent(span.to)];
     pen.fillStyle = span.kind === "leader" ? termColour(span.term) : colours.down;
     pen.fillRect(overviewX(from), 4 + servers.indexOf(span.lane) * pixelHeight, Math.max(1, overviewX(to) - overviewX(from)), Math.max(1, pixelHeight - 1));

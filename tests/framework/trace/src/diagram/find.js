@@ -44,13 +44,16 @@ function restrictNavigationToNextServer(direction) {
 
 const searchableTextsOf = (at) => [data.lanes[ev.lane[at]]?.name ?? "", topicOf(at), strings[ev.name[at]], strings[ev.label[at]], strings[ev.detail[at]]];
 
-// Selects the next event that contains the text of the search box. `line 123` selects that line of
-// the trace.
+const searchableTextsOfMessage = (m) => [messageTitle(m), strings[messages.says[m]], strings[messages.answer[m]], strings[messages.why[m]], FATE_DESCRIPTIONS[fateOf(m)]];
+
+// Selects the next event or message that contains the text of the search box. `line 123` selects
+// that line of the trace.
 function search(direction) {
   const searchText = element("search").value.trim().toLowerCase(), line = /^line (\d+)$/.exec(searchText);
   if (!searchText) return;
-  const isFound = line ? (at) => ev.line[at] === Number(line[1])
-    : (at) => !isHop[at] && searchableTextsOf(at).some((text) => text.toLowerCase().includes(searchText));
+  // A message is found once, at the event at which it is sent.
+  const textsOf = (at) => (!isHop[at] ? searchableTextsOf(at) : messages.send[messageOf[at]] === at ? searchableTextsOfMessage(messageOf[at]) : []);
+  const isFound = line ? (at) => ev.line[at] === Number(line[1]) : (at) => textsOf(at).some((text) => text.toLowerCase().includes(searchText));
   const found = stepWithWraparound(direction, isFound);
   element("search").classList.toggle("missing", !found);
 }

@@ -1,7 +1,7 @@
 //! The diagram's lanes: one for all clients, one for each server and, in Lab 4, one for the shards
 //! of each group.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde::Serialize;
 
@@ -39,7 +39,7 @@ impl Lanes {
         if trace.events.iter().any(|event| needs_clients_lane(event, &servers)) {
             lanes.clients = Some(lanes.add_lane("clients", "", "clients"));
         }
-        let gids = gids_in_shard_events(trace);
+        let gids: HashSet<u64> = trace.events.iter().filter_map(gid_of_group_event).collect();
         for server in servers {
             let group = group_name_of_server(&server);
             if let Some(gid) = gid_in_group_name(&group)
@@ -62,14 +62,22 @@ impl Lanes {
     /// Returns an event's lane. Returns `None` if the event concerns all lanes, or belongs to a
     /// message, which has two lanes.
     pub(super) fn lane_of_event(&self, event: &Event) -> Option<usize> {
+        let of_group = gid_of_group_event(event).and_then(|gid| self.shards.get(&gid));
         if let Some(server) = event.text(Name::Server) {
-            return self.servers.get(server).copied();
+            return of_group.or(self.servers.get(server)).copied();
         }
-        match event.presentation().lane {
-            row::Lane::Clients => self.clients,
-            row::Lane::Shards => self.shards.get(&event.number(Name::Gid)?).copied(),
-            _ => None,
-        }
+        let is_clients = event.presentation().lane == row::Lane::Clients;
+        of_group.copied().or(self.clients.filter(|_| is_clients))
+    }
+
+    /// Returns the lane of a server.
+    pub(super) fn lane_of_server(&self, name: &str) -> Option<usize> {
+        self.servers.get(name).copied()
+    }
+
+    /// Returns each server's lane with its index, from top to bottom.
+    pub(super) fn server_lanes(&self) -> impl Iterator<Item = (usize, &Lane)> {
+        self.list.iter().enumerate().filter(|(_, lane)| lane.kind == "server")
     }
 
     /// Returns the lane of a message's sender or receiver. Any name that is not a server's belongs
@@ -102,17 +110,11 @@ fn needs_clients_lane(event: &Event, servers: &[String]) -> bool {
     event.topic() == "CLIENT" || sent_by_client()
 }
 
-/// Returns the sorted IDs of the groups that shard events mention.
-fn gids_in_shard_events(trace: &Trace) -> Vec<u64> {
-    let mut gids: Vec<u64> = trace
-        .events
-        .iter()
-        .filter(|event| event.topic() == "SHARD")
-        .filter_map(|event| event.number(Name::Gid))
-        .collect();
-    gids.sort_unstable();
-    gids.dedup();
-    gids
+/// Returns the group in whose lane of shards an event belongs. Every server reports the requests
+/// that it serves, so those stay in the server's own lane.
+fn gid_of_group_event(event: &Event) -> Option<u64> {
+    let is_of_group = event.topic() == "SHARD" && event.name() != "served";
+    is_of_group.then(|| event.number(Name::Gid))?
 }
 
 /// Returns a server's group: `group 100` for `server-100-1`, `controller` for `ctrler0`, and an

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{lanes::Lanes, once::Strings};
+use super::{Said, lanes::Lanes};
 use crate::{Event, Message, Name};
 
 /// Marks a sender or receiver that has no lane.
@@ -10,16 +10,20 @@ const NO_LANE: i64 = -1;
 
 /// The messages of a run as columns, each with one element per message. Events are identified by
 /// their index in time order. `send` is the offset from the previous message's `send`. `deliver`,
-/// `reply`, `back`, `lost` and `abandoned` are offsets from the message's own `send`, where 0 means
-/// that there is no such event.
+/// `late`, `reply`, `back`, `lost` and `abandoned` are offsets from the message's own `send`, where
+/// 0 means that there is no such event.
 #[derive(Default, Serialize)]
 pub(super) struct Messages {
     pub(super) send: Vec<usize>,
     pub(super) deliver: Vec<usize>,
+    /// The last delivery for which no caller waits, such as that of a duplicate.
+    pub(super) late: Vec<usize>,
     pub(super) reply: Vec<usize>,
     pub(super) back: Vec<usize>,
     pub(super) lost: Vec<usize>,
     pub(super) abandoned: Vec<usize>,
+    /// An index into [`Said::fates`](super::Said).
+    pub(super) fate: Vec<usize>,
     pub(super) from: Vec<i64>,
     pub(super) to: Vec<i64>,
     pub(super) method: Vec<usize>,
@@ -30,14 +34,16 @@ pub(super) struct Messages {
     /// Why the message was lost.
     pub(super) why: Vec<usize>,
     /// The route, such as `from 0 to 2`, and the message's sequence number among those of its kind
-    /// on that route. A schedule identifies the message by these.
+    /// on that route. A schedule identifies the message by these. The number is stored as the
+    /// difference from that of the previous message, which compresses better.
     pub(super) way: Vec<usize>,
-    pub(super) number: Vec<u64>,
+    pub(super) number: Vec<i128>,
 }
 
 impl Messages {
-    pub(super) fn new(events: &[&Event], lanes: &Lanes, strings: &mut Strings) -> Self {
-        let (mut columns, mut last) = (Messages::default(), 0);
+    pub(super) fn new(events: &[&Event], lanes: &Lanes, said: &mut Said) -> Self {
+        let Said { strings, fates, .. } = said;
+        let (mut columns, mut last, mut last_number) = (Messages::default(), 0, 0);
         for message in crate::Messages::new(events.iter().copied()).list {
             let Message { from, to, sent, .. } = message;
             let later = |at: Option<usize>| at.map_or(0, |at| at - sent);
@@ -50,7 +56,9 @@ impl Messages {
             let text =
                 |at: Option<usize>, field| at.and_then(|at| events[at].text(field)).unwrap_or("");
             columns.send.push(sent - std::mem::replace(&mut last, sent));
-            columns.deliver.push(later(message.delivered));
+            columns.deliver.push(later(message.delivered_in_time));
+            columns.late.push(later(message.delivered_late));
+            columns.fate.push(fates.intern(&message.fate()));
             columns.reply.push(later(message.replied));
             columns.back.push(later(message.returned));
             columns.lost.push(later(message.dropped));
@@ -59,7 +67,8 @@ impl Messages {
             columns.to.push(lane(to));
             columns.method.push(strings.intern(text(Some(sent), Name::Method)));
             columns.way.push(strings.intern(&*format!("from {from} to {to}")));
-            columns.number.push(message.number);
+            let number = i128::from(message.number);
+            columns.number.push(number - std::mem::replace(&mut last_number, number));
             columns.bytes.push(events[sent].number(Name::Bytes).unwrap_or(0));
             columns.says.push(strings.intern(text(Some(sent), Name::Says)));
             columns.answer.push(strings.intern(text(message.replied, Name::Says)));

@@ -7,6 +7,7 @@
 //! | `lanes` | assigns the lanes and their order |
 //! | `messages` | encodes the messages for the page |
 //! | `spans` | finds when each server was leader, candidate, down or cut off |
+//! | `cuts` | finds when each link was cut, and when that left a server in a minority |
 //! | `once` | interns repeated values |
 //! | `suspects` | finds the events that show a problem |
 //! | `model.js`, `draw.js`, `texts.js`, `folds.js`, `arrows.js`, `state.js`, `find.js`, `controls.js` | drawing |
@@ -16,6 +17,7 @@
 //!
 //! This module must not depend on how a run is executed. Start reading at [`render_page`].
 
+mod cuts;
 mod data;
 mod lanes;
 mod messages;

@@ -14,14 +14,16 @@ const element = (id) => document.getElementById(id);
 /**
  * A run, as `data.rs` writes it. Events, lanes and texts are indexes into their lists, or -1 for none.
  * @typedef {{ name: string, group: string, kind: "clients" | "server" | "shards" }} Lane
- * @typedef {{ kind: "leader" | "candidate" | "down" | "cut" | "paused" | "ended", lane: number, from: number, to: number | null, term: number }} Span
+ * @typedef {{ kind: "leader" | "candidate" | "down" | "cut" | "minority" | "paused" | "ended", lane: number, from: number, to: number | null, term: number }} Span
  * @typedef {{ client: number, text: number, from: number, to: number | null }} Operation
  * @typedef {[term: number, role: number, vote: number, commit: number, log: number]} State
  * @typedef {Record<"t" | "line" | "row", number[]>} Events
  * @typedef {Record<"topic" | "lane" | "state" | "name" | "label" | "detail", number>} Row
- * @typedef {Record<"send" | "deliver" | "reply" | "back" | "lost" | "abandoned" | "from" | "to" | "method" | "bytes" | "says" | "answer" | "why" | "way" | "number", number[]>} Messages
- * @typedef {{ part: string, test: string, seed: string, clock: string, broken: number[], lanes: Lane[], topics: string[], strings: string[],
- *   events: Events, rows: Row[], states: State[], messages: Messages, spans: Span[], operations: Operation[], failure: number | null,
+ * @typedef {Record<"send" | "deliver" | "late" | "reply" | "back" | "lost" | "abandoned" | "fate" | "from" | "to" | "method" | "bytes" | "says" | "answer" | "why" | "way" | "number", number[]>} Messages
+ * @typedef {"returned" | "undeliverable" | "request_lost" | "reply_lost" | "request_under_way" | "unanswered" | "reply_under_way"} Fate
+ * @typedef {{ sender: number, receiver: number, from: number, to: number | null }} LinkCut
+ * @typedef {{ part: string, test: string, seed: string, clock: string, broken: number[], ineffective: number, lanes: Lane[], topics: string[], strings: string[],
+ *   events: Events, rows: Row[], states: State[], fates: Fate[], messages: Messages, spans: Span[], cuts: LinkCut[], operations: Operation[], failure: number | null,
  *   suspects: { at: number, why: string }[], folds: { from: number, to: number, text: string }[], history: string | null }} Run
  * @typedef {Record<"t" | "line", Float64Array> & { topic: Uint16Array, lane: Int16Array, state: Int32Array } & Record<"name" | "label" | "detail", number[]>} Columns
  */
@@ -50,6 +52,8 @@ let folded;
 let foldOf;
 /** @type {Uint8Array} */
 let isHop;
+/** @type {Int32Array} For each event, the message of which it is a step, or -1. */
+let messageOf;
 /** @type {number[][]} Events of each lane that have a state, and those with a mark. */
 let stated, shown;
 /** @type {number[]} */
@@ -70,13 +74,13 @@ const CLOCK_TICK_MICROS = 1000;
 function loadRunData(page) {
   data = page;
   ({ strings, spans, operations } = data);
-  messages = withAbsoluteEventIndexes(data.messages);
+  messages = { ...withAbsoluteEventIndexes(data.messages), number: runningTotals(data.messages.number) };
   COUNT = data.events.t.length;
   const eventColumn = (column) => data.events.row.map((row) => data.rows[row][column]);
   ev = {
     t: runningTotals(data.events.t), line: runningTotals(data.events.line),
-    topic: Uint16Array.from(eventColumn("topic")), lane: Int16Array.from(eventColumn("lane")),
-    state: Int32Array.from(eventColumn("state")), name: eventColumn("name"), label: eventColumn("label"), detail: eventColumn("detail"),
+    topic: new Uint16Array(eventColumn("topic")), lane: new Int16Array(eventColumn("lane")),
+    state: new Int32Array(eventColumn("state")), name: eventColumn("name"), label: eventColumn("label"), detail: eventColumn("detail"),
   };
   plain = spreadSimultaneousEvents(ev.t);
   // For each event, the index of its fold, or -1.
@@ -84,6 +88,7 @@ function loadRunData(page) {
   data.folds.forEach((fold, index) => foldOf.fill(index, fold.from, fold.to + 1));
   folded = computeFoldedPositions(plain);
   end = { plain: (plain[COUNT - 1] ?? 0) + CLOCK_TICK_MICROS, folded: (folded[COUNT - 1] ?? 0) + CLOCK_TICK_MICROS };
+  messageOf = indexMessageSteps();
   isHop = flagMessageSteps();
   stated = eventsByLane((at) => ev.state[at] >= 0);
   shown = eventsByLane((at) => !isHop[at]);
@@ -99,7 +104,7 @@ function loadRunData(page) {
 /** @type {(columns: Messages) => Messages} */
 function withAbsoluteEventIndexes(columns) {
   const send = [...runningTotals(columns.send)], later = (column) => column.map((far, m) => (far ? send[m] + far : -1));
-  return { ...columns, send, deliver: later(columns.deliver), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost),
+  return { ...columns, send, deliver: later(columns.deliver), late: later(columns.late), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost),
     abandoned: later(columns.abandoned) };
 }
 
@@ -115,7 +120,7 @@ function runningTotals(differences) {
 // Returns each event's position on the time axis. Events with the same time are spread over one
 // clock tick, so that they do not overlap.
 function spreadSimultaneousEvents(times) {
-  const positions = Float64Array.from(times);
+  const positions = times.slice();
   for (let first = 0, next; first < times.length; first = next) {
     for (next = first + 1; next < times.length && times[next] === times[first];) next++;
     const spreadMicros = Math.min(CLOCK_TICK_MICROS, next < times.length ? times[next] - times[first] : CLOCK_TICK_MICROS);
@@ -128,7 +133,7 @@ function spreadSimultaneousEvents(times) {
 function computeFoldedPositions(positions) {
   const result = new Float64Array(positions.length);
   for (let at = 1; at < positions.length; at++) {
-    const fold = data.folds[foldOf[at]], pause = positions[at] - positions[at - 1];
+    const fold = foldOf[at] < 0 ? null : data.folds[foldOf[at]], pause = positions[at] - positions[at - 1];
     // A fold spans from the event before it to its last event.
     const foldScale = fold && FOLDED_REPETITION_MICROS / (positions[fold.to] - positions[Math.max(0, fold.from - 1)] || 1);
     result[at] = result[at - 1] + (fold ? pause * foldScale : Math.min(FOLDED_PAUSE_MICROS, pause));
@@ -149,13 +154,22 @@ function firstIndexWhereFalse(count, isBefore) {
 // Returns the index of the first element of a sorted column that is at least `value`.
 const lowerBound = (column, value) => firstIndexWhereFalse(column.length, (at) => column[at] < value);
 
+// Returns the message of which each event is a step.
+function indexMessageSteps() {
+  const result = new Int32Array(COUNT).fill(-1);
+  for (const column of [messages.send, messages.deliver, messages.late, messages.reply, messages.back, messages.lost, messages.abandoned]) {
+    column.forEach((at, m) => { if (at >= 0) result[at] = m; });
+  }
+  return result;
+}
+/** @type {(m: number) => Fate} */
+const fateOf = (m) => data.fates[messages.fate[m]];
+
 // Returns a flag for each event that is 1 if the event is a step of a message. These events are
 // drawn as the ends of arrows, and have no mark of their own.
 function flagMessageSteps() {
   const result = new Uint8Array(COUNT);
-  for (const column of [messages.send, messages.deliver, messages.reply, messages.back, messages.lost, messages.abandoned]) {
-    for (const at of column) if (at >= 0) result[at] = 1;
-  }
+  for (let at = 0; at < COUNT; at++) if (messageOf[at] >= 0) result[at] = 1;
   const netTopicIndex = data.topics.indexOf("NET");
   // Also flag the steps of a message whose send event is missing, because they have no lane to be
   // drawn on.
@@ -175,16 +189,19 @@ function eventsByLane(isWanted) {
 // last one.
 const OPERATION_ROWS_MAX = 6;
 // Returns a row number for each client operation, so that overlapping operations get separate rows
-// while rows are free.
+// while rows are free. An operation with a wrong answer has a row of its own, below the others.
 function assignOperationRows() {
-  const rowEnds = [];
-  return operations.map((operation) => {
+  const rowEnds = [], wrongAnswers = new Set(data.suspects.map(({ at }) => at));
+  const rowNumbers = operations.map((operation) => {
+    if (wrongAnswers.has(operation.to)) return null;
     const [from, to] = [plain[operation.from], operation.to === null ? Infinity : plain[operation.to]];
     const freeRow = rowEnds.findIndex((last) => last <= from);
     const row = freeRow >= 0 ? freeRow : Math.min(rowEnds.length, OPERATION_ROWS_MAX - 1);
     rowEnds[row] = to;
     return row;
   });
+  let nextRow = rowEnds.length;
+  return rowNumbers.map((row) => row ?? nextRow++);
 }
 
 /** @type {{ left: number, scale: number, width: number, height: number, fold: boolean, cursor: number | null, selected: number | null,

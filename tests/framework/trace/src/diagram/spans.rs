@@ -1,5 +1,5 @@
 //! The periods in which a server leads, is a candidate, is down or is cut off, and the duration of
-//! client operations.
+//! client operations. `cuts` adds the periods in which a server is in a minority.
 
 use std::collections::HashMap;
 
@@ -11,8 +11,8 @@ use crate::{Event, Name};
 /// A period between two events. `to` is `None` if it lasts until the end of the trace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Span {
-    /// The kind of period: `leader`, `candidate`, `down` (crashed), `cut` (disconnected), or for a
-    /// process `paused` or `ended`.
+    /// The kind of period: `leader`, `candidate`, `down` (crashed), `cut` (disconnected),
+    /// `minority` (its links to a majority are cut), or for a process `paused` or `ended`.
     pub(super) kind: &'static str,
     pub(super) lane: usize,
     pub(super) from: usize,
@@ -47,8 +47,7 @@ pub(super) fn find_spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &La
             open.cut
                 .drain()
                 .for_each(|(_, span): (usize, usize)| set_span_end(&mut spans, span, at));
-        } else if let Some(lane) = event.text(Name::Server).and_then(|_| lanes.lane_of_event(event))
-        {
+        } else if let Some(lane) = lanes.lane_of_server(event.server()) {
             update_spans(&mut spans, &mut open, (at, lane), event);
         }
     }

@@ -28,7 +28,7 @@ function updateStatePanel() {
   const time = view.selected === null ? timeAt(position) : ev.t[view.selected];
   element("moment").textContent = position === null ? "At the end (click for another moment)" : `At ${formatSeconds(time)}`;
   element("what").replaceChildren(...describeSelection());
-  updateHistoryLink(time);
+  updateHistoryLink(position === null ? null : time);
   const body = element("all");
   body.replaceChildren();
   data.lanes.forEach((lane, at) => {
@@ -39,7 +39,7 @@ function updateStatePanel() {
 
 function fillServerStateRow(row, lane, at, position) {
   const state = stateAt(at, position), isDown = hasSpanAt("down", at, position);
-  const faults = [isDown && "crashed", hasSpanAt("cut", at, position) && "cut off"].filter(Boolean);
+  const faults = [isDown && "crashed", hasSpanAt("cut", at, position) && "cut off", hasSpanAt("minority", at, position) && "in a minority"].filter(Boolean);
   row.classList.toggle("chosen", view.lane === at || (view.selected !== null && ev.lane[view.selected] === at));
   appendCell(row, lane.name);
   if (hasProcesses()) {
@@ -61,16 +61,29 @@ function createTextElement(name, text) {
   return result;
 }
 
+/** @type {Record<Fate, string>} What became of a message, unless its reply returned. */
+const FATE_DESCRIPTIONS = {
+  returned: "", undeliverable: "LOST: the sender could not reach the receiver", request_lost: "LOST: the call failed, and no arrival in time is recorded",
+  reply_lost: "LOST: the request arrived, but no reply did",
+  request_under_way: "UNDER WAY: the trace has neither an arrival nor a failure", unanswered: "UNANSWERED: the trace ends before the handler replies",
+  reply_under_way: "UNDER WAY: the trace has neither the arrival of the reply nor a failure",
+};
+
+// Returns a message's route and method, such as `0 → 1: request_vote`.
+function messageTitle(m) {
+  const laneName = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
+  return `${laneName(messages.from[m])} → ${laneName(messages.to[m])}: ${strings[messages.method[m]]}`;
+}
+
 // Describes each step of a message.
 function messageLines(m) {
-  const laneName = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
   /** @type {[string, number[]][]} */
   const messageSteps = [["sent", messages.send], ["delivered", messages.deliver], ["answered", messages.reply], ["returned", messages.back],
-    [`LOST (${strings[messages.why[m]]}); reported to the caller`, messages.lost], ["NOT AWAITED; the caller gave up", messages.abandoned]];
+    [`reported to the caller as failed (${strings[messages.why[m]]})`, messages.lost], ["NOT AWAITED; the caller gave up", messages.abandoned],
+    ["delivered late or again", messages.late]];
   const times = messageSteps.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${formatSeconds(ev.t[column[m]])}`);
   const answer = strings[messages.answer[m]] && `answer: ${strings[messages.answer[m]]}`;
-  return [`${laneName(messages.from[m])} → ${laneName(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
-    messages.bytes[m] && `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
+  return [messageTitle(m), strings[messages.says[m]], answer, FATE_DESCRIPTIONS[fateOf(m)], messages.bytes[m] && `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
 }
 
 function eventLines(at) {
@@ -91,7 +104,6 @@ function operationLines(index) {
 
 // Returns the elements that describe the selected event or message.
 function describeSelection() {
-  const message = view.selectedMessage === null ? [] : messageLines(view.selectedMessage);
-  const lines = view.selected === null ? message : eventLines(view.selected);
+  const lines = view.selectedMessage !== null ? messageLines(view.selectedMessage) : view.selected !== null ? eventLines(view.selected) : [];
   return lines.map((text, index) => createTextElement(index ? "div" : "b", text));
 }

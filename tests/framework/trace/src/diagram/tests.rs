@@ -105,7 +105,7 @@ fn lanes_are_ordered_by_group() {
         server_event(0, "server-101-0", "CRASH", "start"),
         server_event(0, "server-100-1", "CRASH", "start"),
         server_event(0, "ctrler0", "CRASH", "start"),
-        json!({"t": 1, "topic": "SHARD", "event": "pulled", "gid": 100, "shard": 3}),
+        json!({"t": 1, "topic": "SHARD", "event": "pulled", "server": "server-100-1", "gid": 100, "shard": 3}),
         send_event(2, 0, "client 0", "server-100-0"),
     ]);
     assert_eq!(
@@ -172,7 +172,7 @@ fn roles_and_faults_become_spans() {
             json!(["cut", 8, null, 0]),
         ]
     );
-    assert_eq!(page["states"].as_array().expect("states").len(), 4, "equal states are kept once");
+    assert_eq!(page["states"].as_array().expect("states").len(), 5, "equal states are kept once");
 }
 
 #[test]
@@ -226,5 +226,70 @@ fn the_largest_and_the_smallest_index_can_be_drawn() {
         let trace = trace_from_lines(&events.iter().map(Value::to_string).collect::<Vec<_>>());
         let times = &page_data_of_trace(&trace)["events"]["t"];
         assert_eq!(times.as_array().map(Vec::len), Some(events.len()), "{events:?}");
+    }
+}
+
+/// The old instance of a server reports a commit after its crash, and again after its successor has
+/// started.
+#[test]
+fn a_crashed_server_neither_leads_nor_commits() {
+    let of_life = |life: u64, mut event: Value| {
+        event["life"] = life.into();
+        event
+    };
+    let late = of_life(1, raft_event(3, "0", "COMMIT", "by majority", "leader", 1));
+    let page = page_data_of_events(&[
+        of_life(1, raft_event(0, "0", "TERM", "comes up", "follower", 0)),
+        of_life(1, raft_event(1, "0", "LEADER", "elected", "leader", 1)),
+        server_event(3, "0", "CRASH", "crash"),
+        late.clone(),
+        raft_event(3, "0", "NOTE", "has no incarnation", "leader", 1),
+        of_life(2, raft_event(3, "0", "TERM", "comes up", "follower", 1)),
+        server_event(3, "0", "CRASH", "start"),
+        late,
+    ]);
+    assert_eq!(page["ineffective"], 3);
+    assert_eq!(spans_of_page(&page), [json!(["leader", 0, 1, 2]), json!(["down", 0, 2, 4])]);
+}
+
+/// Returns the kind, the lane and the first and last event of each span.
+fn spans_of_page(page: &Value) -> Vec<Value> {
+    let spans = page["spans"].as_array().expect("spans").iter();
+    spans.map(|span| json!([span["kind"], span["lane"], span["from"], span["to"]])).collect()
+}
+
+#[test]
+fn a_server_is_in_a_minority_while_its_links_to_a_majority_are_cut() {
+    let mut events: Vec<Value> =
+        ["0", "1", "2"].map(|server| server_event(0, server, "CRASH", "start")).into();
+    events.extend([
+        json!({"t": 1, "topic": "NET", "event": "partition", "one": "[0, 2]", "other": "[1]"}),
+        server_event(2, "1", "NET", "connect"),
+        json!({"t": 3, "topic": "NET", "event": "link cut", "from": "0", "to": "1"}),
+        json!({"t": 4, "topic": "NET", "event": "link cut", "from": "2", "to": "0"}),
+    ]);
+    let page = page_data_of_events(&events);
+    assert_eq!(
+        spans_of_page(&page),
+        [json!(["minority", 1, 3, 4]), json!(["minority", 0, 6, null])]
+    );
+    assert_eq!(page["cuts"].as_array().map(Vec::len), Some(6));
+    assert_eq!(page["cuts"][5], json!({"sender": 2, "receiver": 0, "from": 6, "to": null}));
+}
+
+#[test]
+fn every_message_has_a_fate() {
+    for (steps, fate) in [
+        (&[][..], "request_under_way"),
+        (&["deliver"], "unanswered"),
+        (&["deliver", "reply"], "reply_under_way"),
+        (&["deliver", "reply", "return", "deliver late"], "returned"),
+        (&["deliver", "reply", "drop"], "reply_lost"),
+        (&["drop", "deliver late"], "request_lost"),
+    ] {
+        let step = |name: &&str| json!({"topic": "NET", "event": name, "call": 1, "why": "lost"});
+        let events: Vec<Value> =
+            [send_event(0, 1, "0", "1")].into_iter().chain(steps.iter().map(step)).collect();
+        assert_eq!(page_data_of_events(&events)["fates"], json!([fate]), "{steps:?}");
     }
 }

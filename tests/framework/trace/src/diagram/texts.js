@@ -37,7 +37,7 @@ function drawCaptions(pen, lane, chosen) {
     // Put the label to the right of its mark, or else to the left. At the right edge, shift it into
     // view.
     const starts = [mark < view.width ? Math.min(mark, view.width - pixelWidth - 5) : mark, mark + 6 - pixelWidth];
-    const isFree = (left, spans) => left > GUTTER_WIDTH - pixelWidth && spans.every(([from, to]) => left + pixelWidth + 5 < from || left - 5 > to);
+    const isFree = (left, spans) => left >= GUTTER_WIDTH && spans.every(([from, to]) => left + pixelWidth + 5 < from || left - 5 > to);
     const left = starts.find((start) => occupiedSpansByRow.some((spans) => isFree(start, spans)));
     if (left === undefined) continue;
     const row = occupiedSpansByRow.findIndex((spans) => isFree(left, spans));
@@ -55,4 +55,11 @@ function drawMarkCaption(pen, text, left, right, y, colour) {
   pen.globalAlpha = 1;
   pen.fillStyle = colour;
   pen.fillText(text, left, y);
+}
+
+// Returns the text, or its beginning with an ellipsis if it is wider than `room` pixels.
+function shortenToWidth(pen, text, room) {
+  if (pen.measureText(text).width <= room) return text;
+  const letters = [...text], shortened = (count) => `${letters.slice(0, count).join("")}…`;
+  return shortened(firstIndexWhereFalse(letters.length, (count) => pen.measureText(shortened(count + 1)).width <= room));
 }

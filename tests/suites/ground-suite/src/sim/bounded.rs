@@ -155,7 +155,7 @@ async fn lost_reply_with_five_servers(sim: Sim) {
 pub(super) fn case_with_saved_schedule() -> Case {
     const SCHEDULE: &str = "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
     case!("sim", Fixture, "", lost_reply_with_five_servers, "Test (sim): a group of a certain size")
-        .with_fixed_schedule("TestFixtureSaved", SCHEDULE)
+        .played("TestFixtureSaved", SCHEDULE)
 }
 
 /// Makes a hundred calls under random faults, most of which are irrelevant to the failure.

@@ -43,7 +43,8 @@ async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
         tokio::spawn(async move {
             for (due, text) in calls {
                 sim.wait_until_due(&due).await;
-                let call = Call::parse(&text).unwrap_or_else(|why| sim.fail(why));
+                let call =
+                    Call::parse(&text).unwrap_or_else(|why| sim.refuse_scheduled_call(&due, why));
                 unanswered.record_call_start(number, &call);
                 run_scheduled_call(&mut client, &call).await;
                 unanswered.record_call_return(number);

@@ -31,11 +31,6 @@ pub async fn trace_call<T>(
     result
 }
 
-/// Writes to the trace that configuration `num` is current, with the group of each shard.
-pub fn trace_configuration(num: u64, shards: &[u64]) {
-    tracing::trace!(target: "tests", topic = "SHARD", num, ?shards, "configuration");
-}
-
 /// Writes to the trace that a client has lost or regained its connections.
 pub(crate) fn trace_connection(client: impl Display, is_connected: bool) {
     let state = if is_connected { "is connected again" } else { "is cut off" };

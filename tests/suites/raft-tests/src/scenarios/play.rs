@@ -48,7 +48,9 @@ async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
         tokio::spawn(async move {
             for (due, call) in calls {
                 cfg.sim().wait_until_due(&due).await;
-                run_scheduled_call(&cfg, &call);
+                if let Err(why) = run_scheduled_call(&cfg, &call) {
+                    cfg.sim().refuse_scheduled_call(&due, why);
+                }
             }
         });
     }
@@ -58,17 +60,25 @@ async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
 
 /// Runs one call of a schedule. `start a` submits the command to every server that believes it is
 /// the leader, and `start a on 2` submits it only to server 2.
-fn run_scheduled_call(cfg: &Config, call: &str) {
-    let Some(command) = call.strip_prefix("start ") else {
-        cfg.sim().fail(format!(
-            "expected a call such as `start a` or `start a on 0`, but found `{call}`"
-        ));
+fn run_scheduled_call(cfg: &Config, call: &str) -> Result<(), String> {
+    let command = call.strip_prefix("start ").ok_or_else(|| {
+        format!("expected a call such as `start a` or `start a on 0`, but found `{call}`")
+    })?;
+    let count = cfg.server_count();
+    let (command, servers) = match command.rsplit_once(" on ") {
+        None => (command, 0..count),
+        Some((command, name)) => match name.trim().parse::<usize>() {
+            Ok(server) if server < count => (command, server..server + 1),
+            _ => {
+                return Err(format!(
+                    "there is no server `{name}`; the servers are 0 to {}",
+                    count - 1
+                ));
+            }
+        },
     };
-    let (command, only) = match command.rsplit_once(" on ") {
-        Some((command, server)) => (command, server.parse::<usize>().ok()),
-        None => (command, None),
-    };
-    for i in (0..cfg.server_count()).filter(|i| only.is_none_or(|only| only == *i)) {
+    for i in servers {
         cfg.start_on(i, Value::Text(command.trim().to_owned()));
     }
+    Ok(())
 }

@@ -3,7 +3,10 @@
 
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
-use crate::harness::{Client, Config, Settings, group};
+use crate::{
+    common::N_SHARDS,
+    harness::{Client, Config, Settings, group},
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra slow "TestPlay4A" play_4a "Test: an interactive cluster for `lab play` (4A)";
@@ -23,11 +26,16 @@ async fn play_4a(sim: Sim) {
                 sim.wait_until_due(&due).await;
                 clients::trace_command_call(&name, &call);
                 let Some(made) = run_scheduled_call(&mut client, &call).await else {
-                    sim.fail(format!(
-                        "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, but it is `{call}`"
+                    sim.refuse_scheduled_call(&due, format!(
+                        "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, with a shard from 0 to 9 and a group above 0, but it is `{call}`"
                     ));
                 };
-                clients::trace_command_return(&name, &call, &made.shards);
+                clients::trace_configuration(made.num, &made.shards);
+                clients::trace_command_return(
+                    &name,
+                    &call,
+                    &format_args!("configuration {}", made.num),
+                );
             }
         });
     }
@@ -40,13 +48,15 @@ async fn play_4a(sim: Sim) {
 async fn run_scheduled_call(client: &mut Client, call: &str) -> Option<crate::common::Config> {
     let words: Vec<&str> = call.split_whitespace().collect();
     let number = |place: usize| words.get(place)?.parse::<u64>().ok();
+    let gid = |place: usize| number(place).filter(|gid| *gid > 0);
     match (words.first().copied()?, words.len()) {
         ("query", 1) => Some(client.query_newest_config().await),
-        ("join", 2) => {
-            Some(client.join(group(number(1)?, &[&format!("server-{}", words[1])])).await)
+        ("join", 2) => Some(client.join(group(gid(1)?, &[&format!("server-{}", words[1])])).await),
+        ("leave", 2) => Some(client.leave(&[gid(1)?]).await),
+        ("move", 3) => {
+            let shard = words[1].parse().ok().filter(|shard| *shard < N_SHARDS)?;
+            Some(client.move_shard(shard, gid(2)?).await)
         }
-        ("leave", 2) => Some(client.leave(&[number(1)?]).await),
-        ("move", 3) => Some(client.move_shard(usize::try_from(number(1)?).ok()?, number(2)?).await),
         _ => None,
     }
 }

@@ -343,10 +343,19 @@ impl<S: Solution> Harness<S> {
 
     /// Kills all servers and reports that the test has passed.
     pub fn end(&self) {
+        self.end_by(|group| self.shutdown_group(group));
+    }
+
+    /// Like [`Config::end`], but records no crashes, which a picture of the run would show as faults.
+    pub(crate) fn end_without_crashes(&self) {
+        self.end_by(|group| self.group(group).cluster.cleanup());
+    }
+
+    fn end_by(&self, kill_group: impl FnMut(usize)) {
         let servers = (self.all_group_indices().len() + 1) * SERVERS_PER_GROUP;
         let section =
             self.shared.baseline.lock().statistics_since_start(self.sim(), self.net(), servers, 0);
-        self.all_group_indices().into_iter().for_each(|group| self.shutdown_group(group));
+        self.all_group_indices().into_iter().for_each(kill_group);
         self.shared.controller.cleanup();
         self.sim().report_section_passed(Section { line: "  ... Passed".into(), ..section });
     }

@@ -74,7 +74,7 @@ impl ShardObserver {
         if *num == 0 || !is_run_recorded() || seen.configurations.contains_key(num) {
             return;
         }
-        tracing::trace!(target: "tests", topic = "SHARD", num, ?shards, "configuration");
+        clients::trace_configuration(*num, shards);
         let pattern = encode_nested(&(num, shards));
         seen.configurations.insert(*num, pattern);
         for (server, answer) in std::mem::take(&mut seen.unread) {

@@ -27,7 +27,12 @@ async fn play_4b(sim: Sim) {
                     continue;
                 }
                 let call = Call::parse(&text).unwrap_or_else(|why| {
-                    cfg.sim().fail(format!("{why}; a call may also be `join 100` or `leave 100`"))
+                    cfg.sim().refuse_scheduled_call(
+                        &due,
+                        format!(
+                            "{why}; a call may also be `join` or `leave` with the group 100 or 101"
+                        ),
+                    )
                 });
                 unanswered.record_call_start(number, &call);
                 run_scheduled_call(&mut client, &call).await;
@@ -38,7 +43,7 @@ async fn play_4b(sim: Sim) {
     tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
     unanswered.add_pending_writes_to_log();
     cfg.operation_log().must_be_linearizable(&sim, sim.title());
-    cfg.end();
+    cfg.end_without_crashes();
 }
 
 /// Runs `text` if it is a join or a leave, and returns whether it was.
@@ -51,7 +56,7 @@ async fn run_if_join_or_leave(cfg: &Config, text: &str) -> bool {
     let Some(group) = meant.filter(|_| matches!(what, "join" | "leave")) else { return false };
     clients::trace_command_call("tester", text);
     let made = if what == "join" { cfg.join(&[group]).await } else { cfg.leave(&[group]).await };
-    clients::trace_command_return("tester", text, &made.shards);
+    clients::trace_command_return("tester", text, &format_args!("configuration {}", made.num));
     true
 }
 

@@ -187,6 +187,7 @@ fn listing(lab: &Lab, real_clock: bool) -> TestListing {
                 real_clock,
                 early,
                 white_box: name.starts_with("TestInside"),
+                seed: None,
             });
         }
     }
