@@ -301,6 +301,7 @@ pub(crate) fn build_documentation(request: &MakeInvocation) -> Result {
     let programs =
         build.build_programs(&playable_suite_and_extra_programs(&["lab", "lab-play"]))?;
     Command::new(find_or_install_mdbook(&build)?).args(["build", "docs"]).run()?;
+    Command::new("python3").args(["docs/links.py", "copy"]).run()?;
     fs::create_dir_all("docs/book/play").map_err(|error| {
         Failure::new(exit::HARNESS_FAULT, format!("cannot create docs/book/play: {error}"))
     })?;
