@@ -65,6 +65,8 @@ fn a_reload_keeps_the_schedule_and_a_double_click_removes_one_line() {
     assert_eq!(stage.text("#searched"), "", "the search was about another schedule");
 
     drop(served);
+    // This notice moves the buttons.
+    stage.visit.wait_for("element('code').textContent.includes('has exited')");
     stage.visit.click("#save-page");
     stage.visit.wait_for("element('kept').textContent === 'Not saved: `lab play` has exited'");
     stage.assert_no_errors();
