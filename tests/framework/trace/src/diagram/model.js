@@ -74,7 +74,7 @@ const CLOCK_TICK_MICROS = 1000;
 function loadRunData(page) {
   data = page;
   ({ strings, spans, operations } = data);
-  messages = { ...withAbsoluteEventIndexes(data.messages), number: runningTotals(data.messages.number) };
+  messages = { ...withAbsoluteEventIndexes(data.messages), number: Array.from(runningTotals(data.messages.number)) };
   COUNT = data.events.t.length;
   const eventColumn = (column) => data.events.row.map((row) => data.rows[row][column]);
   ev = {
