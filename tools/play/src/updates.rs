@@ -22,7 +22,7 @@ impl UpdateSender {
     /// Sends one update.
     pub(crate) fn send(&self, update: &impl Serialize) {
         let line = serde_json::to_string(update).expect("plain data always encodes") + "\n";
-        // This cannot fail for long, because the work is dropped together with the receiver.
+        // This fails only if the receiver is gone, and the work is then dropped too.
         self.0.unbounded_send(line).ok();
     }
 }

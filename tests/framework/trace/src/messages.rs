@@ -21,9 +21,9 @@ pub struct Message<'a> {
     pub sent: usize,
     /// The event at which its handler starts. For a duplicated request, this is the last delivery.
     pub delivered: Option<usize>,
-    /// The event at which the handler starts whose reply the caller waits for.
+    /// The delivery for which the caller is still waiting.
     pub delivered_in_time: Option<usize>,
-    /// The last event at which a handler starts whose reply no caller waits for.
+    /// The last delivery for which no caller is waiting.
     pub delivered_late: Option<usize>,
     /// Whether the network has delivered it more than once.
     pub is_duplicated: bool,

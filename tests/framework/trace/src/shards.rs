@@ -138,7 +138,7 @@ impl Evidence {
     }
 
     /// Returns what is known about the data of a shard that `gid` owns in configuration `newest`.
-    /// Only evidence counts from the configurations in which the group has owned it without a break.
+    /// If the group has owned the shard before, events from that earlier time do not count.
     fn holding(&self, shard: usize, gid: u64, newest: u64) -> Holding {
         let is_owned = |num: &u64| self.owner(shard, *num) == Some(gid);
         let since = (1..=newest).rev().take_while(is_owned).last().unwrap_or(newest);
