@@ -1,5 +1,5 @@
 //! Measures the time from a click on the page of `lab play` to the new picture, in each part of the
-//! course. Run it with `cargo bench --profile dev -p rig --bench click`, which measures
+//! course. Run it with `cargo bench --profile dev -p play-benchmark --bench click`, which measures
 //! the same programs that students use. It needs a browser.
 //!
 //! Each sample is a click that crashes the leader, which is undone before the next sample. Two

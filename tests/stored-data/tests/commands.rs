@@ -13,7 +13,7 @@ use std::{
 const RELEASED_COMMANDS: &str = include_str!("../data/commands.txt");
 
 fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("it is in the workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("it is in the workspace")
 }
 
 /// Returns the rest of each recorded line that starts with `kind`.

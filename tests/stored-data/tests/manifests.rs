@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 
 /// Returns the unconditional dependencies of the crate in this folder of the workspace.
 fn dependencies(folder: &str) -> Vec<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let manifest = fs::read_to_string(root.join(folder).join("Cargo.toml")).expect("a manifest");
     let lines = manifest.lines().skip_while(|line| *line != "[dependencies]").skip(1);
     let table = lines.take_while(|line| !line.starts_with('['));

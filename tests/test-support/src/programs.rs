@@ -6,7 +6,7 @@ use std::{
     sync::OnceLock,
 };
 
-use protocol::TestCase;
+use run_protocol::TestCase;
 use runner::{build, suites};
 use xtask::cargo;
 

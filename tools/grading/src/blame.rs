@@ -5,7 +5,7 @@
 
 use std::{fs::File, io::Read, path::Path};
 
-use protocol::FailureKind;
+use run_protocol::FailureKind;
 use runner::machine::{FREE_DISK_BYTES_MIN, free_disk_bytes};
 use tempfile::TempDir;
 

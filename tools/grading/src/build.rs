@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::shell::quote_path;
+use run_protocol::shell::quote_path;
 use runner::{
     bar::Bar,
     build, family,

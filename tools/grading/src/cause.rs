@@ -10,7 +10,7 @@
 use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
 use futures::{StreamExt, stream};
-use protocol::{Clock, Failure, FailureKind, RunSpec, TestKind, TraceMode, course};
+use run_protocol::{Clock, Failure, FailureKind, RunSpec, TestKind, TraceMode, course};
 use runner::{child, failure::is_handout_todo_panic, family, suites};
 use serde_json::Value;
 use tokio::{

@@ -5,7 +5,7 @@
 
 use std::{cell::RefCell, time::Duration};
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 use runner::{suites, words::repetition_label};
 use tokio::time::{Instant, timeout_at};
 
@@ -60,7 +60,7 @@ fn plan_extra_tests(sheet: &ScoreSheet) -> Vec<PlannedTest> {
     let mut cases = suites::cases();
     cases.retain(|case| case.early && case.kind == TestKind::Extra && is_whole(case.part));
     cases.retain(|case| tests.iter().all(|test| test.name != case.name));
-    let like_its_part = |case: protocol::TestCase| {
+    let like_its_part = |case: run_protocol::TestCase| {
         let one = sheet.planned_test(tests.iter().position(|test| test.part == case.part)?);
         Some(one.single_run_of(case))
     };

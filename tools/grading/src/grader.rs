@@ -14,7 +14,7 @@ use nix::sys::{
     resource::{UsageWho, getrusage},
     time::TimeValLike,
 };
-use protocol::{
+use run_protocol::{
     Clock, FailureKind, FaultSelection, RunSpec, SearchParameters, Section, TestKind, TraceMode,
     course::{MY_TESTS_SUITE, is_my_test},
 };

@@ -10,7 +10,7 @@ use std::{
 
 use anyhow::{Context, Result, anyhow, bail};
 use handout::Lab;
-use protocol::shell::quote_path;
+use run_protocol::shell::quote_path;
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
     machine::MachineResource,

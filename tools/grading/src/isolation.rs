@@ -1,7 +1,7 @@
 //! Builds test programs that contain none of the submission's code. Each server and each clerk runs
 //! in its own process, and these programs communicate with it.
 //!
-//! They are built from our own workspace, with the crates in `tests/isolation/stand-ins` in place
+//! They are built from our own workspace, with the crates in `tests/isolation/forwarders` in place
 //! of the labs. That happens once per version of the workspace, regardless of the submission.
 
 use std::{
@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{Failure, FailureKind, TestCase, TestKind, course::is_my_test};
+use run_protocol::{Failure, FailureKind, TestCase, TestKind, course::is_my_test};
 
 use super::{
     options::IsolationSetting,
@@ -23,7 +23,7 @@ use handout::{Lab, white_box};
 
 /// The folder of the crates that replace the lab solutions when the tests are built without the
 /// submission.
-const REPLACEMENT_CRATES_FOLDER: &str = "tests/isolation/stand-ins";
+const FORWARDERS_FOLDER: &str = "tests/isolation/forwarders";
 /// The environment variable that tells a run where the programs with the code under test are.
 pub(super) const HOST_PROGRAMS_ENV_VAR: &str = "LAB_HOSTS";
 /// The version of the labs' crates in the build of the tests. Cargo identifies a compiled crate by
@@ -176,23 +176,23 @@ pub(super) fn isolated_test_programs(labs: &[Lab]) -> Vec<&'static str> {
 }
 
 /// Returns the workspace in which the tests are built without the submission. The crates in
-/// `REPLACEMENT_CRATES_FOLDER` replace the solutions of the labs that can be isolated.
+/// `FORWARDERS_FOLDER` replace the solutions of the labs that can be isolated.
 fn test_workspace_files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
     let mut files = pristine.clone();
     for lab in Lab::ALL.into_iter().filter(|lab| can_be_isolated(*lab)) {
         let mut there = Files::new();
-        let stand_in = Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.solution_crate_name());
+        let forwarder = Path::new(FORWARDERS_FOLDER).join(lab.solution_crate_name());
         // A handout contains the replacement crates only for its own labs.
-        if !workspace.join(&stand_in).is_dir() {
+        if !workspace.join(&forwarder).is_dir() {
             continue;
         }
-        read_folder(workspace, &stand_in, &mut there)?;
-        // The stand-ins use the provided source files, such as the types of the interface.
+        read_folder(workspace, &forwarder, &mut there)?;
+        // The forwarders use the provided source files, such as the types of the interface.
         let mut provided: Vec<_> = lab.course_table_entry().provided_paths().collect();
         provided.retain(|path| path.starts_with(source_folder(lab)));
         files.retain(|path, _| !path.starts_with(lab.folder()) || provided.contains(path));
         let moved = |path: PathBuf| {
-            path.strip_prefix(&stand_in).map(|rest| Path::new(lab.folder()).join(rest))
+            path.strip_prefix(&forwarder).map(|rest| Path::new(lab.folder()).join(rest))
         };
         files
             .extend(there.into_iter().filter_map(|(path, bytes)| Some((moved(path).ok()?, bytes))));

@@ -4,7 +4,7 @@
 use std::{cell::RefCell, collections::HashSet, io, path::Path, time::Duration};
 
 use handout::Lab;
-use protocol::course::MY_TESTS_SUITE;
+use run_protocol::course::MY_TESTS_SUITE;
 use runner::{build, output::print_note};
 
 use super::{

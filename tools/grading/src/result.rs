@@ -4,7 +4,7 @@
 //! [`Status::NotRun`] before the first one runs. Intermediate reports are therefore as valid as the
 //! final ones.
 
-use protocol::{Clock, Failure, FailureKind, Section};
+use run_protocol::{Clock, Failure, FailureKind, Section};
 use serde::{Deserialize, Serialize};
 
 use crate::summary::{self, Part, ScoredTest, Step, Totals};

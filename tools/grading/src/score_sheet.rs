@@ -6,7 +6,7 @@ use std::{
     time::Instant,
 };
 
-use protocol::{Failure, FailureKind, RunRecord, TestCase, course::is_my_test};
+use run_protocol::{Failure, FailureKind, RunRecord, TestCase, course::is_my_test};
 use runner::words::repetition_label;
 
 use super::{
@@ -307,7 +307,7 @@ fn initial_test_grade(test: &PlannedTest) -> TestGrade {
             .strip_prefix(&format!("Test ({}): ", test.case.part))
             .unwrap_or(title)
             .to_owned(),
-        official: test.case.kind == protocol::TestKind::Official,
+        official: test.case.kind == run_protocol::TestKind::Official,
         clock: test.clock,
         status: Status::NotRun,
         points: 0.0,

@@ -7,7 +7,7 @@
 
 use std::cell::RefCell;
 
-use protocol::{TestCase, course::STEPS};
+use run_protocol::{TestCase, course::STEPS};
 
 use super::{
     grader::Grader,

@@ -9,7 +9,7 @@ use std::{
 
 use anyhow::{Result, anyhow};
 use clap::Args;
-use protocol::shell;
+use run_protocol::shell;
 use runner::{
     exit::{FAILED, PASSED},
     output::indented,

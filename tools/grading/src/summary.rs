@@ -1,7 +1,7 @@
 //! Sums points and verdicts by part and in total. Every report, table and page uses these sums.
 
 use itertools::Itertools;
-use protocol::course::STEPS;
+use run_protocol::course::STEPS;
 use serde::Serialize;
 
 use crate::result::Status;

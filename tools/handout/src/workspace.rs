@@ -38,7 +38,7 @@ const IN_MEMORY_LOG_FOLDER: &str = "tests/solutions/stand-in-raft";
 
 /// The folder of the crates that replace the lab solutions in the test programs when each server
 /// has its own process, as in `make test-2A ISOLATE=1`.
-const REPLACEMENT_CRATES_FOLDER: &str = "tests/isolation/stand-ins";
+const FORWARDERS_FOLDER: &str = "tests/isolation/forwarders";
 
 /// The folder of a crate's own tests. It is handed out unless the crate is in
 /// `CRATES_WITH_OMITTED_TESTS`.
@@ -122,7 +122,7 @@ pub(crate) fn read(workspace: &Path, scope: &HandoutScope) -> io::Result<Files> 
     for lab in Lab::ALL.into_iter().filter(|lab| lab.supports_isolation() && scope.contains(*lab)) {
         read_all(
             workspace,
-            Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.solution_crate_name()),
+            Path::new(FORWARDERS_FOLDER).join(lab.solution_crate_name()),
             &mut files,
         )?;
     }

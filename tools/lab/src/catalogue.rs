@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use protocol::TestCase;
+use run_protocol::TestCase;
 use runner::{exit::PASSED, suites};
 use serde::Serialize;
 

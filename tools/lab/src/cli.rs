@@ -13,7 +13,7 @@ use help::{
     DEBUG_HELP, DOCTOR_HELP, EXIT_CODES_HELP, HINT_HELP, LOGS_HELP, NEXT_HELP, PATTERNS_HELP,
     SCENARIO_HELP, VIEW_HELP, WHY_HELP,
 };
-use protocol::{Clock, TestCase};
+use run_protocol::{Clock, TestCase};
 use runner::{
     select::{SelectionError, filter_by_name, select},
     usage::{self, InvalidSeconds},

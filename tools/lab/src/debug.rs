@@ -12,7 +12,7 @@ use std::{
     process::Command,
 };
 
-use protocol::{TestCase, shell};
+use run_protocol::{TestCase, shell};
 use runner::{
     build,
     exit::{BUILD_FAILED, HARNESS_FAULT, PASSED, USAGE_ERROR},

@@ -25,8 +25,8 @@ pub(crate) struct Fault {
 pub(crate) fn faults_to_offer(trace: &Trace, command: char) -> Vec<Fault> {
     let mut order: Vec<&Event> = trace.events.iter().collect();
     order.sort_by_key(|event| event.micros());
-    let command =
-        (protocol::course::lab_of_part(&trace.header.part).solution == "raft").then_some(command);
+    let command = (run_protocol::course::lab_of_part(&trace.header.part).solution == "raft")
+        .then_some(command);
     let has_snapshots = order.iter().any(|event| event.topic() == "SNAP");
     let mut faults = FaultCollector { command, has_snapshots, ..FaultCollector::default() };
     let messages = Messages::new(order.iter().copied());

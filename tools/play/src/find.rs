@@ -3,7 +3,7 @@
 
 use std::{fs, io, sync::Arc, time::Duration};
 
-use protocol::SearchStartPoint;
+use run_protocol::SearchStartPoint;
 use search::{Search, SearchOptions, cpu_core_count};
 use serde::Serialize;
 

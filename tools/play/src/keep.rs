@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::Path};
 
-use protocol::{TestCase, course::MY_TESTS_SUITE, shell::variables_for_make_command};
+use run_protocol::{TestCase, course::MY_TESTS_SUITE, shell::variables_for_make_command};
 
 use crate::program::{RunRequest, TestProgram};
 

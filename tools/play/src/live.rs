@@ -3,7 +3,7 @@
 use std::{io, path::Path, sync::Arc};
 
 use ::watch::SourceWatcher;
-use protocol::shell::variables_for_make_command;
+use run_protocol::shell::variables_for_make_command;
 use runner::{build, output::print_note, workspace};
 use serde::Serialize;
 use tokio::{sync::watch, task::spawn_blocking};

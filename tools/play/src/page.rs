@@ -1,6 +1,6 @@
 //! Builds the page, which loads no external resources.
 
-use protocol::{TestCase, shell::variables_for_make_command};
+use run_protocol::{TestCase, shell::variables_for_make_command};
 use serde_json::json;
 
 use crate::{

@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::Path, time::Instant};
 
-use protocol::{
+use run_protocol::{
     Clock, Failure, FailureKind, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, course,
     schedule::{Decision, Schedule},
 };

@@ -11,7 +11,7 @@
 //! The number of `>` signs gives a step's depth. The following steps with one more sign are the
 //! choices after it. A run that plays the whole file treats these lines as comments.
 
-use protocol::schedule::Schedule;
+use run_protocol::schedule::Schedule;
 use serde::Serialize;
 
 /// One step of a schedule file (a description and the schedule lines that it adds), together with

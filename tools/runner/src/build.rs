@@ -9,7 +9,7 @@ use std::{
     time::SystemTime,
 };
 
-use protocol::course::lab_of_crate;
+use run_protocol::course::lab_of_crate;
 use tokio::{process::Command, task::spawn_blocking};
 use xtask::{
     cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
@@ -107,7 +107,7 @@ const CRATES_OPTIMISED_BY_NAME: [(&str, &str); 7] = [
     ("labrpc", "."),
     ("raft", "."),
     ("kvraft", "."),
-    ("protocol", "tests/framework"),
+    ("run-protocol", "tests/framework"),
     ("referee", "tests/framework"),
     ("simulator", "tests/framework"),
     ("trace", "tests/framework"),

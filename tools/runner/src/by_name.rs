@@ -6,7 +6,7 @@
 
 use std::{env, path::Path, process::Command};
 
-use protocol::{
+use run_protocol::{
     Clock, LIST_ARGUMENT, TestCase, TestKind, TestListing, TraceMode, course::edition_of,
 };
 use tokio::runtime::Builder;

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{JsonLine, RUN_ARGUMENT, RunMessage, RunRecord, RunSpec};
+use run_protocol::{JsonLine, RUN_ARGUMENT, RunMessage, RunRecord, RunSpec};
 use tokio::{
     net::UnixStream,
     process::{Child, ChildStderr, ChildStdout, Command},

@@ -2,7 +2,7 @@
 
 use std::env;
 
-use protocol::{
+use run_protocol::{
     TestCase,
     course::{MY_TESTS_SUITE, is_my_test, lab_of_part},
 };
@@ -37,7 +37,7 @@ fn format_lines(all: &str, case: &TestCase) -> String {
 
 #[cfg(test)]
 mod tests {
-    use protocol::TestKind;
+    use run_protocol::TestKind;
 
     use super::*;
 

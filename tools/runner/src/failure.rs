@@ -1,6 +1,6 @@
 //! Formats failures for human readers.
 
-use protocol::{Failure, FailureKind};
+use run_protocol::{Failure, FailureKind};
 
 use crate::output::indented;
 

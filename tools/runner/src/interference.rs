@@ -6,7 +6,7 @@
 use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
 
 use nix::sys::signal::Signal;
-use protocol::{Clock, Failure, FailureKind, FaultSelection, RunSpec};
+use run_protocol::{Clock, Failure, FailureKind, FaultSelection, RunSpec};
 
 use crate::{
     machine::{MachineResource, refuses_to_overcommit_memory},

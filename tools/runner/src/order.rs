@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::{Clock, FaultSelection, RunSpec, TestCase, TraceMode};
+use run_protocol::{Clock, FaultSelection, RunSpec, TestCase, TraceMode};
 
 /// The CPU time limit on the virtual clock: ten times what the slowest official test takes on a
 /// slow machine.

@@ -5,8 +5,8 @@
 
 use std::env;
 
-use protocol::{RunRecord, course::Lab};
 use regex_lite::{Captures, Regex};
+use run_protocol::{RunRecord, course::Lab};
 use serde_json::Value;
 use xtask::copy::{REAL_FOLDERS_VARIABLE, parse_real_folders};
 

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use protocol::{
+use regex_lite::Regex;
+use run_protocol::{
     TestCase, TestKind,
     course::{self, Edition, FOUNDATION, edition_of},
 };
-use regex_lite::Regex;
 
 /// How many names are suggested when nothing matched.
 const SUGGESTIONS_MAX: usize = 4;

@@ -3,7 +3,7 @@
 use std::{future, os::fd::AsFd};
 
 use nix::unistd::read;
-use protocol::prints;
+use run_protocol::prints;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 use crate::{real_paths::correct_printed_paths, sudden_end::split_off_runtime_error};

@@ -6,7 +6,7 @@
 use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
 
 use nix::sys::signal::Signal;
-use protocol::{Failure, RunSpec};
+use run_protocol::{Failure, RunSpec};
 
 const STACK_OVERFLOW: &str = "stack overflow: the usual reasons are a recursion that never ends, \
     and a very large array in a local variable or a future";

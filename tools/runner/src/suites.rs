@@ -17,7 +17,7 @@ use std::{
     sync::{Once, OnceLock},
 };
 
-use protocol::{
+use run_protocol::{
     LIST_ARGUMENT, TestCase, TestListing,
     course::{self, Lab, MY_TESTS_SUITE, is_my_test, lab_of_part},
 };

@@ -7,7 +7,7 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
     error::{ContextKind, ContextValue, ErrorKind},
 };
-use protocol::Clock;
+use run_protocol::Clock;
 
 use crate::{exit::PASSED, output::print_note};
 

@@ -2,7 +2,7 @@
 
 use std::{io, os::unix::process::ExitStatusExt, process::ExitStatus, time::Duration};
 
-use protocol::{
+use run_protocol::{
     Failure, FailureKind, JsonLine, RunMessage, RunRecord, RunSpec, Section, SuddenEnd,
 };
 
@@ -291,7 +291,7 @@ pub(crate) fn start_failure_record(spec: &RunSpec, error: &io::Error) -> RunReco
 #[cfg(test)]
 mod tests {
     use super::*;
-    use protocol::{Clock, FaultSelection, TraceMode};
+    use run_protocol::{Clock, FaultSelection, TraceMode};
 
     /// The wall time of every run in these tests.
     const WALL_TIME: Duration = Duration::from_secs(1);

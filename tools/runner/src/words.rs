@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use protocol::{Clock, Section};
+use run_protocol::{Clock, Section};
 
 /// The line that introduces the warning of a single run that passed. `lab watch` looks for it.
 pub const SINGLE_RUN_WARNING_HEADING: &str = "warning: 1 run passed, but an extra check, which the course's tests do not make, found a problem\n";
@@ -90,7 +90,7 @@ pub fn package_summary_lines(package: &str, seconds: f64, failed: bool, whole: b
 
 #[cfg(test)]
 mod tests {
-    use protocol::{Failure, FailureKind};
+    use run_protocol::{Failure, FailureKind};
 
     use super::*;
 

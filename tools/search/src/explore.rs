@@ -2,7 +2,7 @@
 
 use std::{io, time::Instant};
 
-use protocol::{TestCase, TestKind, course};
+use run_protocol::{TestCase, TestKind, course};
 use runner::{
     exit::{FAILED, NOTHING_MATCHED, PASSED},
     output::print_note,

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{
+use run_protocol::{
     FailureKind, FaultSelection, TestCase, TraceMode, course,
     schedule::{Decision, Schedule, ScheduleAction},
     shell::{self, variables_for_make_command},

@@ -7,7 +7,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use protocol::{
+use run_protocol::{
     FailureKind, FaultSelection, JsonLine, SearchParameters, SearchReport, TestCase, TraceMode,
 };
 use runner::{child::FinishedRun, suites::Suite};

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::{SearchStartPoint, TestCase};
+use run_protocol::{SearchStartPoint, TestCase};
 use runner::{output::format_with_commas, suites::Suite};
 
 use crate::{FailingSchedule, level::SearchLevel};

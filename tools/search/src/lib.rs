@@ -23,7 +23,7 @@ pub struct FailingSchedule {
     /// The schedule, in the file format.
     pub schedule: String,
     /// The failure that it causes.
-    pub failure: protocol::Failure,
+    pub failure: run_protocol::Failure,
 }
 
 /// Returns the number of processes that can run in parallel.

@@ -13,7 +13,7 @@
 //! | `answer` | prints the result for people or as JSON |
 //!
 //! This is a separate program, installed next to `lab`. This crate's library chooses the schedules
-//! to try, the `simulator` crate searches inside a run, and `protocol::schedule` shrinks a list.
+//! to try, the `simulator` crate searches inside a run, and `run_protocol::schedule` shrinks a list.
 //! Start reading at `explore::explore`.
 
 mod answer;

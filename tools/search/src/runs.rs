@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::{Clock, FaultSelection, RunSpec, TestCase, TraceMode};
+use run_protocol::{Clock, FaultSelection, RunSpec, TestCase, TraceMode};
 use runner::{
     child::{self, FinishedRun},
     order::new_run_spec,

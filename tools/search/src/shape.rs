@@ -1,6 +1,6 @@
 //! Decides whether two failures are the same.
 
-use protocol::Failure;
+use run_protocol::Failure;
 
 /// Returns what failures with the same cause have in common: the kind, and the first line without
 /// the details that vary between runs.
@@ -30,7 +30,7 @@ fn mask_numbers(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use protocol::FailureKind;
+    use run_protocol::FailureKind;
 
     use super::*;
 

@@ -8,7 +8,7 @@ use std::{
 };
 
 use futures::future::join_all;
-use protocol::{
+use run_protocol::{
     Failure, FailureKind, FaultSelection, TestCase, TraceMode,
     schedule::{Decision, ListShrinker, Schedule, ScheduleAction},
 };

@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeSet, HashMap},
 };
 
-use protocol::schedule::{Decision, Schedule, ScheduleAction};
+use run_protocol::schedule::{Decision, Schedule, ScheduleAction};
 use trace::{
     Event, EventKind, Importance, Messages, SummarySentence, Trace, format_micros_as_seconds,
     paper_style_server_name,
@@ -222,7 +222,7 @@ fn camel_case(method: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use protocol::Clock;
+    use run_protocol::Clock;
     use serde_json::{Value, json};
     use trace::{Header, VERSION};
 

@@ -2,7 +2,7 @@
 
 use std::{fs, time::Duration};
 
-use protocol::SearchStartPoint;
+use run_protocol::SearchStartPoint;
 use runner::suites;
 use search::{Search, SearchOptions};
 use test_support::{

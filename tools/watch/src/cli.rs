@@ -1,7 +1,7 @@
 //! Defines and parses the command line of `lab watch`.
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use protocol::Clock;
+use run_protocol::Clock;
 use runner::usage;
 
 #[derive(Parser)]

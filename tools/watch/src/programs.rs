@@ -6,7 +6,7 @@ use std::{
     process::{Output, Stdio},
 };
 
-use protocol::{Section, course};
+use run_protocol::{Section, course};
 use runner::{
     build::BuiltPrograms, compiler_warnings::COMPILER_WARNINGS_VARIABLE, exit::FAILED, suites,
     words::SINGLE_RUN_WARNING_HEADING, workspace::WorkspaceKind,

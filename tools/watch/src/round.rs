@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use progress::TestRecord;
-use protocol::course::Lab;
+use run_protocol::course::Lab;
 use runner::workspace::WorkspaceKind;
 
 /// A test, named as `part/name`, and a seed.

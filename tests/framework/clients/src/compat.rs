@@ -2,7 +2,7 @@
 
 use labrpc::Network;
 use linearizability::{AnnotationKind, Model, kv::Op};
-use protocol::Section;
+use run_protocol::Section;
 use simulator::Sim;
 
 use crate::{

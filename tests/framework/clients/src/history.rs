@@ -7,7 +7,7 @@ use linearizability::{
     kv::{Input, KvModel, Op},
     write_html,
 };
-use protocol::FailureKind;
+use run_protocol::FailureKind;
 use simulator::{Lock, Sim};
 use trace::view_page_path;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labrpc::Network;
-use protocol::Section;
+use run_protocol::Section;
 use simulator::Sim;
 
 /// The time and the counters at the start of a test's section. The section's statistics are

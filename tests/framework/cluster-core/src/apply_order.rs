@@ -2,8 +2,8 @@
 //! that has the bug.
 
 use labrpc::tasks;
-use protocol::course::lab_of_part;
 use raft_storage::apply::ApplyReceiver;
+use run_protocol::course::lab_of_part;
 use simulator::Sim;
 
 /// Reports a warning when a service takes a command out of order from its apply channel. Raft's own

@@ -8,9 +8,9 @@ use std::sync::{
 
 use labgob::fields::Contents;
 use labrpc::Listener;
-use protocol::{Clock, RuleStatistics};
 use raft_storage::status::Status;
 use referee::{Observation, Rule, ServerActivity};
+use run_protocol::{Clock, RuleStatistics};
 use simulator::{Lock, Sim};
 
 use crate::changes;

@@ -15,7 +15,7 @@
 
 use std::fmt::Display;
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 
 /// One row of the table of causes.
 #[derive(Debug, PartialEq, Eq)]

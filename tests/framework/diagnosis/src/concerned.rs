@@ -1,6 +1,6 @@
 //! Finds the key that a failure is about.
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 use trace::{EventKind, Trace};
 
 use crate::{

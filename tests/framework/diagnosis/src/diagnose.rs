@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 use trace::{EventKind, Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 
 use crate::{

@@ -1,6 +1,6 @@
 //! Reads what a trace records about the failure of its run.
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 use trace::{EventKind, Trace};
 
 use crate::{Moment, old_traces};

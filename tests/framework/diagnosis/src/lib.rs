@@ -41,7 +41,7 @@ mod tests;
 mod versioned;
 mod wrong_read;
 
-use protocol::course::edition_of;
+use run_protocol::course::edition_of;
 use trace::{Event, EventKind, Name, Trace, gid_of, invariants::suspect};
 
 use calls::Call;

@@ -4,7 +4,7 @@
 //! This is the only place that reads wording. It is frozen: it describes what those releases wrote,
 //! and does not follow later changes of a message.
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 use trace::{Operation, Outcome};
 
 /// Parts of a failure's first line, with the symptom that they show. The first match counts.

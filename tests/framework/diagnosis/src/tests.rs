@@ -5,7 +5,7 @@ mod causes;
 mod lines;
 mod versioned_builder;
 
-use protocol::{Clock, Symptom};
+use run_protocol::{Clock, Symptom};
 use serde_json::{Value, json};
 use trace::{Header, VERSION};
 

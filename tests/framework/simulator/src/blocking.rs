@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::RunMessage;
+use run_protocol::RunMessage;
 
 use crate::{
     context::Sim,

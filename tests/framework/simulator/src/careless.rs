@@ -5,8 +5,8 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use protocol::Clock;
 use rand::RngExt;
+use run_protocol::Clock;
 
 use crate::{Case, Sim, case};
 

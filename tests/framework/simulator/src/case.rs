@@ -2,7 +2,7 @@
 
 use std::{future::Future, pin::Pin};
 
-use protocol::{TestCase, TestKind};
+use run_protocol::{TestCase, TestKind};
 
 use crate::context::Sim;
 

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::RuleStatistics;
+use run_protocol::RuleStatistics;
 use tokio::sync::Notify;
 use trace::{
     Fields, Name,

@@ -3,7 +3,7 @@
 use std::{fmt::Display, panic::Location, time::Duration};
 
 use labrpc::{Latency, Network};
-use protocol::{RuleStatistics, Section};
+use run_protocol::{RuleStatistics, Section};
 use trace::invariants::SaveCounts;
 
 use crate::{

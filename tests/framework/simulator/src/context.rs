@@ -11,10 +11,10 @@ use std::{
     time::Duration,
 };
 
-use protocol::{
+use rand::{SeedableRng, rngs::SmallRng};
+use run_protocol::{
     Clock, Failure, FailureKind, FaultSelection, RunMessage, RunSpec, Section, TaskLocation,
 };
-use rand::{SeedableRng, rngs::SmallRng};
 use tokio::{sync::Notify, time::Instant};
 
 pub use self::judging::RuleGuard;

@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::{Clock, FailureKind, RunMessage};
+use run_protocol::{Clock, FailureKind, RunMessage};
 use tokio::runtime::Handle;
 
 use crate::{

@@ -9,7 +9,7 @@ use std::{
     },
 };
 
-use protocol::FailureKind;
+use run_protocol::FailureKind;
 
 use crate::places::{self, BlockingCall};
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use protocol::{Clock, RunSpec, TraceMode, shell};
+use run_protocol::{Clock, RunSpec, TraceMode, shell};
 
 use crate::context::Sim;
 

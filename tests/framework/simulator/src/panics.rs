@@ -8,7 +8,7 @@ use std::{
 };
 
 use labrpc::tasks;
-use protocol::{Clock, Failure, FailureKind, prints::PANIC_PREFIX};
+use run_protocol::{Clock, Failure, FailureKind, prints::PANIC_PREFIX};
 
 use crate::{
     context::Sim,

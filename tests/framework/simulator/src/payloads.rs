@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use protocol::{Clock, TraceMode};
+use run_protocol::{Clock, TraceMode};
 use trace::payload;
 
 use crate::context::Sim;
@@ -75,7 +75,7 @@ impl Sim {
         let spec = &self.shared.spec;
         matches!(spec.trace, TraceMode::File(_) | TraceMode::Diagnosis(_) | TraceMode::Hash)
             && spec.clock == Clock::Virtual
-            && protocol::course::lab_of_part(&spec.part).solution != "raft"
+            && run_protocol::course::lab_of_part(&spec.part).solution != "raft"
     }
 
     /// Adds a payload to the trace.

@@ -29,8 +29,8 @@ use std::{
 };
 
 use labrpc::tasks;
-use protocol::Clock;
 use rand::{RngExt, rngs::SmallRng};
+use run_protocol::Clock;
 use tokio::runtime::Handle;
 
 use crate::{

@@ -2,7 +2,7 @@
 
 use std::{env, process::ExitCode};
 
-use protocol::{
+use run_protocol::{
     Clock, FaultSelection, LIST_ARGUMENT, RUN_ARGUMENT, RunSpec, TestListing, TraceMode,
 };
 

@@ -1,6 +1,8 @@
 //! Sends a run's final record.
 
-use protocol::{Failure, FailureKind, RunMessage, RunRecord, RunSpec, THREADS_FORBIDDEN_MESSAGE};
+use run_protocol::{
+    Failure, FailureKind, RunMessage, RunRecord, RunSpec, THREADS_FORBIDDEN_MESSAGE,
+};
 
 use crate::{
     blocking, context::Sim, processes, recorder::Recorder, system::dying, wire::RunOutput,

@@ -17,7 +17,7 @@ use std::{
     },
 };
 
-use protocol::{RunSpec, TraceMode};
+use run_protocol::{RunSpec, TraceMode};
 use serde::{Serialize, Serializer as _};
 use tokio::{tasks, time::Instant};
 use trace::{Fields as _, Name};

@@ -7,7 +7,7 @@ use std::{
 
 use futures::FutureExt;
 use labrpc::tasks;
-use protocol::{Clock, FailureKind, FaultSelection, RunMessage, RunSpec, TraceMode};
+use run_protocol::{Clock, FailureKind, FaultSelection, RunMessage, RunSpec, TraceMode};
 
 use crate::{
     case::Case,

@@ -11,8 +11,8 @@ use std::{fmt::Display, panic::Location, pin::pin, sync::Arc, time::Duration};
 
 use futures::future::{BoxFuture, join_all};
 use labrpc::{Message, Network};
-use protocol::{Clock, Symptom};
 use rand::seq::SliceRandom;
+use run_protocol::{Clock, Symptom};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::{Lock, RuleGuard, Sim};

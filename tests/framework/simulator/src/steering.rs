@@ -3,7 +3,7 @@
 use std::{fmt::Display, time::Duration};
 
 use labrpc::{Latency, Network};
-use protocol::Clock;
+use run_protocol::Clock;
 
 use crate::{AllowedFaults, Fault, TimedAction, TimedActionKind, context::Sim};
 

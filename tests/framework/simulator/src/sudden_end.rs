@@ -6,7 +6,7 @@
 //! omits the state of the servers and tasks, because reading it could need a lock that the paused
 //! thread owns.
 
-use protocol::{FaultSelection, RunMessage, RunSpec, SuddenEnd};
+use run_protocol::{FaultSelection, RunMessage, RunSpec, SuddenEnd};
 
 use crate::{
     context::Sim,

@@ -5,7 +5,7 @@ use std::{
 };
 
 use labrpc::tasks::{self, CancelledTasks, Waiting};
-use protocol::{Failure, TaskLocation, TaskState, course::lab_of_part};
+use run_protocol::{Failure, TaskLocation, TaskState, course::lab_of_part};
 
 use crate::{
     Sim,

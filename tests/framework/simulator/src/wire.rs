@@ -12,7 +12,7 @@ use std::{
     },
 };
 
-use protocol::{Failure, JsonLine, RunMessage, RunSpec};
+use run_protocol::{Failure, JsonLine, RunMessage, RunSpec};
 
 use crate::{lock::Lock, system::dying};
 

@@ -14,7 +14,7 @@
 use std::{future::poll_fn, pin::pin, sync::Arc, task::ready, time::Duration};
 
 use labrpc::{Network, tasks};
-use protocol::Clock;
+use run_protocol::Clock;
 use tokio::{sync::Notify, time::timeout};
 
 use crate::Sim;

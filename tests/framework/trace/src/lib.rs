@@ -86,7 +86,7 @@ pub struct Header {
     /// Seed of the run.
     pub seed: u64,
     /// The clock on which the test ran: `virtual` or `real`.
-    pub clock: protocol::Clock,
+    pub clock: run_protocol::Clock,
     /// The schedule that the run followed, one decision per line. Empty if its faults were random.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub schedule: Vec<String>,

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, future::ready, sync::Arc};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use messages::{decode_trusted, spring_2026::ClientOperation};
+use isolation_protocol::{decode_trusted, spring_2026::ClientOperation};
 use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
 

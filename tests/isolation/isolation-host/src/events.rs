@@ -6,7 +6,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use messages::{
+use isolation_protocol::{
     Action, CallSite,
     events::{EncodedFields, Value},
 };

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use isolation_protocol::{Action, Event, NextWakeup};
 use labrpc::{ClientEnd, End};
-use messages::{Action, Event, NextWakeup};
 use raft_storage::{apply::ApplyReceiver, persister::Persister};
 use tokio::sync::{Mutex, watch};
 

@@ -3,7 +3,7 @@
 //!
 //! The run (the process that executes the test) sends it the time and new events. The process does
 //! all the work that is ready, reports the actions that it wants performed outside, and blocks
-//! until the next message (crate `messages`). The student's code sees none of this. It has a tokio
+//! until the next message (crate `isolation-protocol`). The student's code sees none of this. It has a tokio
 //! runtime, a clock, RPC endpoints, storage and an apply channel. But the clock shows the time that
 //! the run sent last, and the rest is backed only by the pipe (`outside`). A run with one
 //! process per server is therefore determined by its seed, like a run in a single process.
@@ -13,7 +13,7 @@
 //! of the turn, which is the work that the process does for one message from the run.
 //!
 //! A run starts each host program only once. That first process never hosts a server, but forks a
-//! copy of itself for each one (crate `messages`, `fork`).
+//! copy of itself for each one (crate `isolation-protocol`, `fork`).
 //!
 //! Before the student's code starts, the process gives up all rights except reading and writing its
 //! open files and allocating memory (`seal`).

@@ -12,11 +12,11 @@ use std::{
     time::Duration,
 };
 
-use labrpc::{Carrier, End};
-use messages::{
+use isolation_protocol::{
     Action, Connection, NextWakeup, Turn, TurnRequest,
     events::{self, EncodedFields},
 };
+use labrpc::{Carrier, End};
 use tokio::sync::oneshot;
 
 use crate::serve;

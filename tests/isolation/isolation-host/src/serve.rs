@@ -9,7 +9,7 @@ use std::{
 };
 
 use futures::FutureExt;
-use messages::{
+use isolation_protocol::{
     Action, ApplyMessage, Event, NextWakeup, ProcessSetup, Role, TurnRequest,
     fork::{ForkedProcessResources, serve_forks},
 };

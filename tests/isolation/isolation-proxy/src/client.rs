@@ -10,9 +10,9 @@ use std::{
 };
 
 use bytes::Bytes;
+use isolation_protocol::{Action, Event, spring_2026::ClientOperation};
 use labrpc::End;
-use messages::{Action, Event, spring_2026::ClientOperation};
-use protocol::FailureKind;
+use run_protocol::FailureKind;
 use serde::{Serialize, de::DeserializeOwned};
 use simulator::processes;
 
@@ -82,7 +82,7 @@ impl<New: Serialize, Call: Serialize> Client<New, Call> {
     }
 
     fn encode(operation: &ClientOperation<New, Call>) -> Bytes {
-        messages::encode(operation)
+        isolation_protocol::encode(operation)
     }
 }
 

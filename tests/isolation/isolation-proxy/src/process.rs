@@ -7,13 +7,13 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
+use isolation_protocol::{Action, Event, ProcessSetup, Role};
 use labrpc::{ClientEnd, End};
-use messages::{Action, Event, ProcessSetup, Role};
-use protocol::FailureKind;
 use raft_storage::{
     apply::ApplySender,
     persister::{Persister, RaftState},
 };
+use run_protocol::FailureKind;
 use serde::de::DeserializeOwned;
 use simulator::processes;
 use tokio::sync::{Notify, oneshot, watch};

@@ -9,7 +9,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use messages::{
+use isolation_protocol::{
     Connection, Event, Turn, TurnRequest,
     fork::{ForkServer, ForkedProcess},
 };
@@ -20,7 +20,7 @@ use nix::{
     },
     unistd::Pid,
 };
-use protocol::Failure;
+use run_protocol::Failure;
 use simulator::processes::{self, CpuTimeChargeGuard};
 
 use crate::cpu_affinity;

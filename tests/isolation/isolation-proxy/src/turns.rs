@@ -8,16 +8,16 @@ use std::{
 };
 
 use bytes::Bytes;
-use labrpc::End;
-use messages::{
+use isolation_protocol::{
     Action, ApplyMessage, CallSite, Event, NextWakeup, Turn,
     events::{self, Value as Cell},
 };
-use protocol::FailureKind;
+use labrpc::End;
 use raft_storage::{
     apply::{ApplyMsg, ApplySender},
     persister::{Change, Persister},
 };
+use run_protocol::FailureKind;
 use simulator::processes::{self, Value};
 use tokio::{
     sync::{Notify, oneshot, watch},

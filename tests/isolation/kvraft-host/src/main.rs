@@ -3,12 +3,12 @@
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use host::{Clerk, Constructors, Server, StartArgs};
+use isolation_host::{Clerk, Constructors, Server, StartArgs};
+use isolation_protocol::service::KvOperation;
 use kvraft::{KvClerk, KvServer};
-use messages::service::KvOperation;
 
 fn main() -> ExitCode {
-    host::run(Constructors {
+    isolation_host::run(Constructors {
         server: start_server,
         clerk: |start_args| HostedClerk(KvClerk::new(&start_args.ends)).into_operations(),
     })

@@ -3,7 +3,11 @@
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use host::{Client, Clients, Constructors, Operations, Server, StartArgs, make_end};
+use isolation_host::{Client, Clients, Constructors, Operations, Server, StartArgs, make_end};
+use isolation_protocol::{
+    decode_trusted, encode,
+    spring_2026::{Kvraft1Call, Kvraft1Server},
+};
 use kvraft1::{
     Clerk, KvServer,
     rsm::{Rsm, StateMachine},
@@ -11,14 +15,10 @@ use kvraft1::{
 use kvraft1_suite::Counter;
 use labgob::{DecodeError, Decoder};
 use labrpc::End;
-use messages::{
-    decode_trusted, encode,
-    spring_2026::{Kvraft1Call, Kvraft1Server},
-};
 use raft_host::replicated_server;
 
 fn main() -> ExitCode {
-    host::run(Constructors {
+    isolation_host::run(Constructors {
         server: start_server,
         clerk: |_| Clients::<HostedClerk>::operations(),
     })

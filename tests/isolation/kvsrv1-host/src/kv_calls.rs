@@ -1,8 +1,8 @@
 //! Converts between messages and the methods of `KvClerk`. Calls travel in both directions, so the
-//! stand-in for `kvsrv1` compiles this file too, with its own copy of that trait.
+//! forwarder of `kvsrv1` compiles this file too, with its own copy of that trait.
 
 use bytes::Bytes;
-use messages::spring_2026::{KvCall, KvError, KvOutput};
+use isolation_protocol::spring_2026::{KvCall, KvError, KvOutput};
 
 use super::{Error, KvClerk, Version};
 
@@ -19,7 +19,7 @@ pub async fn call_clerk(clerk: &mut impl KvClerk, call: KvCall) -> Bytes {
         Error::Version => KvError::Version,
         Error::Maybe => KvError::Maybe,
     });
-    messages::encode(&output)
+    isolation_protocol::encode(&output)
 }
 
 /// Converts the output of a Get or Put in another process.

@@ -5,17 +5,17 @@ mod heap;
 use std::{future, process::ExitCode};
 
 use bytes::Bytes;
-use host::{Client, Clients, Constructors, Operations, Server, StartArgs, make_end};
-use kvsrv1::{Clerk, Error, KvClerk, KvServer, Lock, Version};
-use kvsrv1_host::{call_clerk, to_result};
-use labrpc::End;
-use messages::{
+use isolation_host::{Client, Clients, Constructors, Operations, Server, StartArgs, make_end};
+use isolation_protocol::{
     decode_trusted, encode,
     spring_2026::{KvCall, KvOutput, Kvsrv1Call, Kvsrv1Client},
 };
+use kvsrv1::{Clerk, Error, KvClerk, KvServer, Lock, Version};
+use kvsrv1_host::{call_clerk, to_result};
+use labrpc::End;
 
 fn main() -> ExitCode {
-    host::run(Constructors {
+    isolation_host::run(Constructors {
         server: start_server,
         clerk: |_| Clients::<HostedClient>::operations(),
     })

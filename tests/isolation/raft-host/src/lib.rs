@@ -1,8 +1,8 @@
-//! Connects the solution's Raft to the crate `host`, for every lab whose servers are replicated.
+//! Connects the solution's Raft to the crate `isolation-host`, for every lab whose servers are replicated.
 
 use cluster::views;
-use host::{HostedRaft, Server};
-use messages::{Action, Event, NextWakeup, Status};
+use isolation_host::{HostedRaft, Server};
+use isolation_protocol::{Action, Event, NextWakeup, Status};
 use raft::Raft;
 use tokio::sync::watch;
 

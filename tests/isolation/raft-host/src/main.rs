@@ -2,11 +2,14 @@
 
 use std::process::ExitCode;
 
-use host::{Constructors, Server, StartArgs};
+use isolation_host::{Constructors, Server, StartArgs};
 use raft::{Raft, apply_channel};
 
 fn main() -> ExitCode {
-    host::run(Constructors { server: start_server, clerk: |_| unreachable!("Raft has no clerks") })
+    isolation_host::run(Constructors {
+        server: start_server,
+        clerk: |_| unreachable!("Raft has no clerks"),
+    })
 }
 
 fn start_server(start_args: StartArgs) -> Server {

@@ -3,12 +3,12 @@
 use std::{fmt::Display, process::ExitCode};
 
 use bytes::Bytes;
-use host::{Clerk, Constructors, Server, StartArgs};
-use messages::service::{Configuration, CtrlerOperation, CtrlerOutput};
+use isolation_host::{Clerk, Constructors, Server, StartArgs};
+use isolation_protocol::service::{Configuration, CtrlerOperation, CtrlerOutput};
 use shardctrler::Config;
 
 fn main() -> ExitCode {
-    host::run(Constructors {
+    isolation_host::run(Constructors {
         server: start_server,
         clerk: |start_args| {
             HostedClerk(shardctrler::Clerk::new(&start_args.ends)).into_operations()

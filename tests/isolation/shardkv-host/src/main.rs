@@ -3,12 +3,12 @@
 use std::{process::ExitCode, sync::Arc};
 
 use bytes::Bytes;
-use host::{Clerk, Constructors, Server, StartArgs};
-use messages::service::{KvOperation, ShardKvArgs};
+use isolation_host::{Clerk, Constructors, Server, StartArgs};
+use isolation_protocol::service::{KvOperation, ShardKvArgs};
 use shardkv::{MakeEnd, Place, ShardKvServer};
 
 fn main() -> ExitCode {
-    host::run(Constructors {
+    isolation_host::run(Constructors {
         server: start_server,
         clerk: |start_args| {
             HostedClerk(shardkv::Clerk::new(&start_args.ends, endpoint_factory())).into_operations()
@@ -18,7 +18,7 @@ fn main() -> ExitCode {
 
 /// Returns the function that creates an endpoint for a server's name.
 fn endpoint_factory() -> MakeEnd {
-    Arc::new(|server| host::make_end(0, server))
+    Arc::new(|server| isolation_host::make_end(0, server))
 }
 
 fn start_server(start_args: StartArgs) -> Server {

@@ -3,17 +3,17 @@
 use std::{process::ExitCode, sync::Arc};
 
 use bytes::Bytes;
-use host::{Client, Clients, Constructors, Server, StartArgs};
-use kvsrv1_host::call_clerk;
-use messages::{
+use isolation_host::{Client, Clients, Constructors, Server, StartArgs};
+use isolation_protocol::{
     decode_trusted, encode,
     service::ShardKvArgs,
     spring_2026::{Shardkv1Call as Call, Shardkv1Client},
 };
+use kvsrv1_host::call_clerk;
 use shardkv1::{Clerk, MakeEnd, ShardCtrler, ShardServer, shardcfg::ShardConfig};
 
 fn main() -> ExitCode {
-    host::run(Constructors {
+    isolation_host::run(Constructors {
         server: start_server,
         clerk: |_| Clients::<HostedClient>::operations(),
     })
@@ -38,7 +38,7 @@ impl Client for HostedClient {
     type Call = Call;
 
     fn new(number: u64, new: Shardkv1Client, others: &mut Clients<Self>) -> Self {
-        let make_end: MakeEnd = Arc::new(move |server| host::make_end(number, server));
+        let make_end: MakeEnd = Arc::new(move |server| isolation_host::make_end(number, server));
         match new {
             Shardkv1Client::Controller => Self::Controller(ShardCtrler::new(make_end)),
             Shardkv1Client::Clerk(controller) => {

@@ -20,7 +20,7 @@ pub use harness::{
     solution::{Adapter, RegisteredSolution, Solution, register},
 };
 
-use protocol::TestCase;
+use run_protocol::TestCase;
 use simulator::Case;
 
 /// Returns the tests of Lab 1, in the order of the course's script. They run on the

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use handout::Lab;
 use itertools::Itertools;
-use protocol::course::MY_TESTS_FOLDER;
+use run_protocol::course::MY_TESTS_FOLDER;
 
 use crate::{
     report::verdict_line,

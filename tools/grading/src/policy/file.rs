@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use protocol::Clock;
+use run_protocol::Clock;
 use serde::Deserialize;
 use toml::Spanned;
 

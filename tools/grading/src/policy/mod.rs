@@ -28,7 +28,7 @@ pub(super) use scope::Scope;
 use super::result::Visibility;
 use file::PolicyFile;
 use handout::Lab;
-use protocol::TestCase;
+use run_protocol::TestCase;
 use runner::output::print_note;
 
 /// The text of the default policy, with its comments.

@@ -4,7 +4,7 @@ use std::{collections::HashSet, time::Duration};
 
 use anyhow::{Result, anyhow};
 use itertools::Itertools;
-use protocol::{
+use run_protocol::{
     Clock, TestCase, TestKind,
     course::{STEPS, is_my_test},
 };

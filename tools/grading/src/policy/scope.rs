@@ -2,7 +2,7 @@
 
 use anyhow::{Result, anyhow};
 use handout::Lab;
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use toml::Spanned;
 use xtask::assignment::{Assignment, Naming};
 

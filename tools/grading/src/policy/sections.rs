@@ -5,7 +5,7 @@ use std::{cell::RefCell, collections::HashSet};
 use anyhow::Result;
 use handout::Lab;
 use itertools::Itertools;
-use protocol::{
+use run_protocol::{
     TestCase, TestKind,
     course::{MY_TESTS_SUITE, edition_of, is_my_test},
 };

@@ -6,7 +6,7 @@
 
 use handout::PublicGradingRules;
 use itertools::Itertools;
-use protocol::{Clock, TestCase, TestKind, course::is_my_test};
+use run_protocol::{Clock, TestCase, TestKind, course::is_my_test};
 use xtask::assignment::Assignment;
 
 use super::{PlannedTest, Policy, ScoringRule, sections::full_name};

@@ -1,6 +1,6 @@
 //! Tests of how a policy is turned into planned tests.
 
-use protocol::{
+use run_protocol::{
     Clock, TestKind,
     course::{Edition, is_my_test},
 };
@@ -98,7 +98,7 @@ fn every_part_of_2026_can_be_weighted_and_graded_alone() {
         assert_eq!(total(&format!("{text}\npoints = 20"), &[]), ((count + 17) as f64, count));
     }
     let mut counted = 0;
-    for step in Edition::Spring2026.labs().flat_map(protocol::course::Lab::steps) {
+    for step in Edition::Spring2026.labs().flat_map(run_protocol::course::Lab::steps) {
         let text = format!("edition = '2026'\n[part.{}]\npoints = 12", step.name);
         let (points, count) = total(&text, &[&format!("2026-{}", step.name)]);
         assert_eq!(points, 12.0, "{}", step.name);

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use itertools::Itertools;
-use protocol::{TestCase, TestKind};
+use run_protocol::{TestCase, TestKind};
 use toml::Spanned;
 
 use super::{
@@ -41,7 +41,7 @@ pub(super) fn test_setting_warnings(
     };
     for section in &sections.parts {
         let is_of_same_crate = |name: &str| {
-            let solution = protocol::course::lab_of_part(name).solution;
+            let solution = run_protocol::course::lab_of_part(name).solution;
             section.portions.iter().all(|portion| portion.lab().solution == solution)
         };
         let default = shipped.part.iter().find(|(name, _)| is_of_same_crate(name.get_ref()));

@@ -1,6 +1,6 @@
 //! Describes the result of a test for human readers.
 
-use protocol::{Clock, Failure, TestKind};
+use run_protocol::{Clock, Failure, TestKind};
 use runner::{failure, output::indented, select, suites, words::repetition_label};
 
 use super::redact::HIDDEN_SEED_PLACEHOLDER;

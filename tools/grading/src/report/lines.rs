@@ -1,7 +1,7 @@
 //! Writes `results.jsonl`, which has one JSON object per line: a header, one line per test, and a
 //! summary.
 
-use protocol::{Clock, Failure};
+use run_protocol::{Clock, Failure};
 use serde::Serialize;
 
 use crate::{

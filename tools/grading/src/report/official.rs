@@ -2,7 +2,7 @@
 //! grade. A test with several runs is represented by its first failed run if the test failed, and
 //! otherwise by its first passing run.
 
-use protocol::course::edition_of;
+use run_protocol::course::edition_of;
 use runner::words::{
     package_summary_lines, pass_line, passed_line, run_line, title_line, untitled_test_pass_line,
 };
@@ -13,14 +13,14 @@ use crate::result::{Grade, RunGrade, Status, TestGrade};
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let packages = grade.tests.chunk_by(|one, next| {
-        protocol::go_package_of_part(&one.part) == protocol::go_package_of_part(&next.part)
+        run_protocol::go_package_of_part(&one.part) == run_protocol::go_package_of_part(&next.part)
     });
     packages.flat_map(|tests| format_go_package(tests, grade).into_bytes()).collect()
 }
 
 /// Formats the tests of one Go package of the course as `go test` prints them.
 fn format_go_package(tests: &[TestGrade], grade: &Grade) -> String {
-    let name = protocol::go_package_of_part(&tests[0].part);
+    let name = run_protocol::go_package_of_part(&tests[0].part);
     if let Some(error) = grade.build.error() {
         return format!("# {name}\n{}\nFAIL\t{name} [build failed]\n", error.trim_end());
     }

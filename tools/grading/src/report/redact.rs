@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use protocol::{Failure, Section};
+use run_protocol::{Failure, Section};
 
 use crate::{
     result::{BuildOutcome, Grade, RunGrade, TestGrade, Visibility},

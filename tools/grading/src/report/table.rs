@@ -1,7 +1,7 @@
 //! CSV with a header and one row per test. Every row includes the submission's name, so that the
 //! files of many submissions can be concatenated.
 
-use protocol::Clock;
+use run_protocol::Clock;
 use serde::Serialize;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! Runs all report writers on the same grades. They must agree, omit hidden information, and
 //! produce the formats that their consumers expect.
 
-use protocol::{Clock, Failure, FailureKind, Section};
+use run_protocol::{Clock, Failure, FailureKind, Section};
 use serde_json::Value;
 
 use super::{

@@ -1,7 +1,7 @@
 //! Tests of how runs become points. Runs are given as text, in which `+` passes, `-` fails, `s` is
 //! skipped, `z` is too slow, and `?` meets a fault of the machine.
 
-use protocol::Section;
+use run_protocol::Section;
 use tempfile::TempDir;
 
 use super::*;

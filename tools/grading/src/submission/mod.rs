@@ -26,8 +26,8 @@ use handout::{HandoutScope, Lab};
 use itertools::Itertools;
 pub(super) use locate::unpack_inner_archive;
 use locate::{LooseSources, find_loose_sources, find_workspaces, labs_present_in};
-use protocol::course::Edition;
 pub(super) use replaced::{ReplacedLab, blame_replaced_labs, explain_replaced_labs};
+use run_protocol::course::Edition;
 pub(super) use walk::read_regular_file as file_in;
 use xtask::old_layouts;
 

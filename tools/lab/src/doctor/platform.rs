@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use protocol::course::{LABS, lab_of_crate};
+use run_protocol::course::{LABS, lab_of_crate};
 use runner::{machine::Mounts, workspace};
 
 use super::{CheckResult, programs::rustc_version};

@@ -7,7 +7,7 @@ use std::{
 };
 
 use diagnosis::{Diagnosis, HistorySubject, TracedFailure, diagnose};
-use protocol::{Clock, Failure, FailureKind, RunRecord, TestKind, course::edition_of, shell};
+use run_protocol::{Clock, Failure, FailureKind, RunRecord, TestKind, course::edition_of, shell};
 use runner::{
     compiler_warnings,
     failure::{

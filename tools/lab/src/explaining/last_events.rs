@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use diagnosis::Line;
-use protocol::shell;
+use run_protocol::shell;
 use trace::{
     Event, EventKind, Name, Trace,
     fold::{Row, fold_events},

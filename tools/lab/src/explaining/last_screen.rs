@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, io, time::Duration};
 
-use protocol::{FailureKind, course::lab_of_part};
+use run_protocol::{FailureKind, course::lab_of_part};
 use runner::{failure::is_todo_panic, signals::TerminationSignals};
 
 use crate::{

@@ -1,6 +1,6 @@
 //! Fits the explanation of a failure into the rows that are left of a terminal of 80 × 24.
 
-use protocol::shell::variables_for_make_command;
+use run_protocol::shell::variables_for_make_command;
 use runner::output::TERMINAL_COLUMNS;
 
 /// The rows that are visible above the shell's prompt, without the row in which `make` reports the

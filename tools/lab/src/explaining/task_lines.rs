@@ -4,7 +4,7 @@
 use std::fs;
 
 use diagnosis::Diagnosis;
-use protocol::{
+use run_protocol::{
     Failure, FailureKind, RunRecord, Symptom, TaskLocation, TaskState,
     course::{Lab, lab_of_part},
 };

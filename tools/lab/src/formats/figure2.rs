@@ -8,7 +8,7 @@ use std::{
     io::{self, Write},
 };
 
-use protocol::RuleStatistics;
+use run_protocol::RuleStatistics;
 use runner::bar::Bar;
 
 use crate::{

@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 
 use diagnosis::{TracedFailure, diagnose};
-use protocol::RunRecord;
+use run_protocol::RunRecord;
 use runner::{bar::Bar, exit};
 use serde::Serialize;
 use trace::Trace;

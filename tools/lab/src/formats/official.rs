@@ -3,7 +3,7 @@
 
 use std::io::{self, Write};
 
-use protocol::{Failure, RunMessage, TestCase, course::edition_of, prints::PANIC_PREFIX};
+use run_protocol::{Failure, RunMessage, TestCase, course::edition_of, prints::PANIC_PREFIX};
 use runner::{
     child::SectionEvent,
     words::{

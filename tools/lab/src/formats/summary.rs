@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use protocol::{
+use run_protocol::{
     TestKind,
     course::{Lab, foundation_and_labs, lab_of_part},
 };

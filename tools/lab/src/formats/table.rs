@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write};
 
-use protocol::{Clock, RunRecord, Section};
+use run_protocol::{Clock, RunRecord, Section};
 
 use crate::formats::confidence::{failure_rate_upper_bound, format_percentage};
 

@@ -19,7 +19,7 @@ use std::{
     sync::LazyLock,
 };
 
-use protocol::{
+use run_protocol::{
     TestCase, TestKind,
     course::{self, STEPS, Step},
 };

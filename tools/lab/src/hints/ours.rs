@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::course::{self, Edition};
+use run_protocol::course::{self, Edition};
 use runner::workspace;
 
 use super::{step_of, text::wrap_and_indent};

@@ -20,7 +20,7 @@ mod walk;
 use std::io;
 
 use progress::{Mark, Outcome};
-use protocol::{
+use run_protocol::{
     TestCase,
     course::{Step, lab_of_part},
 };

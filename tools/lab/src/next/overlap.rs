@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::TestCase;
+use run_protocol::TestCase;
 use tokio::{task::JoinSet, time::sleep_until};
 
 use super::{requirements::is_tolerated, status_line::StatusLine};

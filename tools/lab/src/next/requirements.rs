@@ -2,7 +2,7 @@
 
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use progress::{extra_tests_id, official_tests_id};
-use protocol::{
+use run_protocol::{
     JudgedRule, Judgement, TestCase, TestKind,
     course::{Lab, Step, is_my_test, lab_of_part},
 };

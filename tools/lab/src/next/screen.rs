@@ -2,7 +2,7 @@
 
 use milestones::{Purpose, Rule, milestones_of};
 use progress::{Mark, Outcome, checklist, lab_heading};
-use protocol::{Clock, FailureKind, TestCase, course::Step, shell::variables_for_make_command};
+use run_protocol::{Clock, FailureKind, TestCase, course::Step, shell::variables_for_make_command};
 use runner::{
     failure::is_todo_panic,
     output::{TERMINAL_COLUMNS, indented, wrap},

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use protocol::{Clock, TraceMode};
+use run_protocol::{Clock, TraceMode};
 use runner::child::SectionEventCallback;
 
 use crate::running::{

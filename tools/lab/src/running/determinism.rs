@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{Failure, FailureKind, RunRecord, TraceMode};
+use run_protocol::{Failure, FailureKind, RunRecord, TraceMode};
 use runner::child::SectionEventCallback;
 
 use crate::running::{plan::Job, replay::is_hang, report::JobOutcome, session::JobContext};

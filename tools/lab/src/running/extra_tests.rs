@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, TestCase, TestKind, course::lab_of_part};
+use run_protocol::{Clock, TestCase, TestKind, course::lab_of_part};
 use runner::suites;
 
 use crate::{

@@ -6,7 +6,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use protocol::{Clock, FailureKind, RunRecord};
+use run_protocol::{Clock, FailureKind, RunRecord};
 
 use crate::running::plan::Job;
 

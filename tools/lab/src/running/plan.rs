@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{
+use run_protocol::{
     Clock, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, course::lab_of_part,
     schedule::Schedule,
 };

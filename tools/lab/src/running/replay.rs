@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use protocol::{
+use run_protocol::{
     Clock, Failure, FailureKind, TestCase, TestKind, TraceMode, course,
     shell::{self, variables_for_make_command},
 };

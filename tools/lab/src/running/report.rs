@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::{RunRecord, Section};
+use run_protocol::{RunRecord, Section};
 use runner::{
     child::{FinishedRun, SectionEvent},
     exit::{FAILED, HARNESS_FAULT, PASSED},

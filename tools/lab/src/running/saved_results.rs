@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use milestones::Milestone;
 use progress::{Attempt, Build, CodeVersion, FailingRun, Outcome, StepProgress, TestRecord};
-use protocol::{
+use run_protocol::{
     Clock, TestCase,
     course::{Lab, Step},
     shell::variables_for_make_command,
@@ -154,7 +154,7 @@ impl ResultSaver {
     pub(crate) fn new(plan: &Plan) -> Self {
         let is_ordinary = plan.schedule.is_none() && plan.clock == Clock::Virtual;
         let mut steps = Vec::new();
-        for step in protocol::course::STEPS.iter().filter(|_| is_ordinary) {
+        for step in run_protocol::course::STEPS.iter().filter(|_| is_ordinary) {
             let is_tested = plan.cases.iter().any(|case| step.parts.contains(&case.part));
             let Some(results) = is_tested.then(|| SavedResults::open(step.lab())).flatten() else {
                 continue;

@@ -7,7 +7,7 @@ use std::{
     sync::atomic::AtomicBool,
 };
 
-use protocol::{RunSpec, TraceMode};
+use run_protocol::{RunSpec, TraceMode};
 use runner::{
     child::{self, FinishedRun, Notice, SectionEventCallback},
     suites,

@@ -10,7 +10,7 @@ use std::{
     },
 };
 
-use protocol::Clock;
+use run_protocol::Clock;
 use runner::{
     child::SectionEventCallback,
     exit::{FAILED, PASSED},

@@ -1,7 +1,7 @@
 //! `lab scenario`: runs a scenario that answers a question from the lectures, prints what happens,
 //! and saves the run for viewing.
 //!
-//! The run is an ordinary test of kind [`TestKind::Scenario`](protocol::TestKind::Scenario). Its
+//! The run is an ordinary test of kind [`TestKind::Scenario`](run_protocol::TestKind::Scenario). Its
 //! narration (the simulator's `Sim::narrate`) is recorded in its trace and printed from there.
 
 mod questions;
@@ -13,7 +13,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{Clock, FailureKind, shell};
+use run_protocol::{Clock, FailureKind, shell};
 use runner::{
     exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE_ERROR},
     output::print_note,

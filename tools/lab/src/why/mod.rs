@@ -16,8 +16,8 @@ use std::{
     process::{Command, Stdio},
 };
 
-use protocol::shell;
 use replay::ReplayedGroupState;
+use run_protocol::shell;
 use runner::exit;
 use trace::format_micros_as_seconds;
 

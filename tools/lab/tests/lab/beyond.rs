@@ -1,7 +1,7 @@
 //! Tests for the quick extra tests that run after a part has passed. Their results are reported but
 //! do not count.
 
-use protocol::{JsonLine, RUN_ARGUMENT, RunMessage};
+use run_protocol::{JsonLine, RUN_ARGUMENT, RunMessage};
 use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// The name of a quick extra test of part 2A.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 use test_support::{LabRunner, all_test_cases, output_to_string};
 use trace::{EventKind, TOPICS, Trace};
 

@@ -540,7 +540,7 @@ fn a_summary_has_a_row_per_lab_and_explains_only_failures() {
         1,
         &[&["test", "--format=summary", "--seed=7"][..], &tests].concat(),
     );
-    let is_quick = |case: &&protocol::TestCase| case.part == "2A" && case.early;
+    let is_quick = |case: &&run_protocol::TestCase| case.part == "2A" && case.early;
     let quick = test_support::all_test_cases().iter().filter(is_quick).count();
     let raft = format!("2022 Lab 2: raft 3 of 3 {quick} of {} FAILED", quick + 1);
     assert_contains_all(

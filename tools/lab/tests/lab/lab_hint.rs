@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use protocol::{
+use run_protocol::{
     TestKind,
     course::{Edition, edition_of},
 };

@@ -6,8 +6,8 @@ use std::{
     process::{Command, Output},
 };
 
-use protocol::TestKind;
 use regex_lite::Regex;
+use run_protocol::TestKind;
 use tempfile::TempDir;
 
 /// Runs `lab scenario` with these arguments in `folder`.

@@ -1,7 +1,7 @@
 //! Checks that every test of the course exists here as an official test, with the same name, title
 //! and order.
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 
 /// Name and title of the official tests of one part, in order.
 type TestNamesAndTitles = &'static [(&'static str, &'static str)];

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use protocol::RunRecord;
+use run_protocol::RunRecord;
 use serde::Deserialize;
 
 /// The metrics of one section of a test, in the order in which the official testers print them.
@@ -237,8 +237,8 @@ mod tests {
             course.reason.keys().all(|name| cited.contains(&name)),
             "a reason is defined but never used"
         );
-        let official = |case: &&protocol::TestCase| {
-            case.kind == protocol::TestKind::Official && case.part.starts_with(['2', '3'])
+        let official = |case: &&run_protocol::TestCase| {
+            case.kind == run_protocol::TestKind::Official && case.part.starts_with(['2', '3'])
         };
         for case in test_support::all_test_cases().iter().filter(official) {
             let is_listed = course.section.iter().any(|section| section.title == case.title);

@@ -14,7 +14,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use protocol::RunRecord;
+use run_protocol::RunRecord;
 use runner::{
     exit::{FAILED, PASSED, USAGE_ERROR},
     output::{print_line, print_note},

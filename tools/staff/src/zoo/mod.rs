@@ -28,7 +28,7 @@ use std::{
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 use runner::{
     exit::{BUILD_FAILED, FAILED, PASSED, USAGE_ERROR},
     output::{print_line, print_note},

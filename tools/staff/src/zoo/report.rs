@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 
 use super::{
     patch::{MutantCategory, MutantDefinition},

@@ -8,7 +8,7 @@ use std::{
 };
 
 use grading::Lock;
-use protocol::TestKind;
+use run_protocol::TestKind;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{

@@ -3,7 +3,7 @@
 
 use std::{io, path::Path};
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 use runner::output::print_line;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

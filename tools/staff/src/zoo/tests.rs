@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 use runner::select::select;
 
 use super::{

@@ -11,7 +11,7 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
-use protocol::TestKind;
+use run_protocol::TestKind;
 use runner::suites;
 use serde::Deserialize;
 use serde_json::Value;

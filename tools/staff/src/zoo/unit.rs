@@ -3,7 +3,7 @@
 
 use std::{io, path::Path};
 
-use protocol::TestKind;
+use run_protocol::TestKind;
 use tokio::process::Command;
 
 use super::{

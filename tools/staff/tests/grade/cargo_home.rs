@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::shell::quote_path;
+use run_protocol::shell::quote_path;
 
 use crate::{
     fixture::{

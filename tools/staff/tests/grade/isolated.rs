@@ -6,8 +6,8 @@
 
 use std::{env, os::unix::process::CommandExt, process::Command};
 
-use messages::fork::{ForkedProcessResources, serve_forks};
-use protocol::shell::quote_word;
+use isolation_protocol::fork::{ForkedProcessResources, serve_forks};
+use run_protocol::shell::quote_word;
 use serde_json::Value;
 
 use crate::fixture::{

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use serde_json::Value;
 use staff::handout::{Handout, HandoutScope};
 

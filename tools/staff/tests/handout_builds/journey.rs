@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use protocol::{TestKind, course::Edition, shell::quote_word};
+use run_protocol::{TestKind, course::Edition, shell::quote_word};
 use staff::handout::{HandoutScope, Lab};
 use test_support::{assert_contains_all, includes_repetitions, output_to_string};
 

@@ -48,7 +48,7 @@ use std::{
     time::Instant,
 };
 
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use staff::handout::{HandoutScope, Lab};
 use test_support::includes_repetitions;
 

@@ -3,8 +3,8 @@
 
 use std::{collections::BTreeMap, env, fs, process::Output};
 
-use protocol::course::{Edition, Step};
 use regex_lite::Regex;
+use run_protocol::course::{Edition, Step};
 use staff::handout::{Handout, HandoutScope, Lab, Mention, mentions};
 use test_support::{one_of_each_kind, output_to_string};
 

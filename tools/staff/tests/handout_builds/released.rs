@@ -13,9 +13,9 @@ use std::{
     process::Command,
 };
 
-use compatibility::{Release, releases};
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use staff::handout::{Files, HandoutScope, HandoutStyle, Lab, remove_real_servers};
+use stored_data::{Release, releases};
 use tempfile::TempDir;
 use test_support::{includes_repetitions, output_to_string};
 use xtask::copy::{Replacement, WorkspaceCopy};

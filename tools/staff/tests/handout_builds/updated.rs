@@ -3,9 +3,9 @@
 //! The release's own generator makes the workspace, and its classic solutions stand for the
 //! learner's work.
 
-use compatibility::{Release, releases};
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use staff::handout::HandoutScope;
+use stored_data::{Release, releases};
 use test_support::{assert_contains_all, includes_repetitions};
 use xtask::{cargo::Metadata, grading_warnings, reuse::copy_compiled_crates};
 

@@ -6,7 +6,7 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use runner::build;
 use staff::handout::{Handout, HandoutScope, Lab, find_workspace_root};
 use test_support::output_to_string;

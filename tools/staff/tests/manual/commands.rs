@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, process::Command};
 
-use protocol::course::{Edition, STEPS};
 use regex_lite::Captures;
+use run_protocol::course::{Edition, STEPS};
 use runner::select::select;
 use test_support::{output_to_string, run_lab_expecting_code};
 
@@ -77,7 +77,7 @@ fn documented_test_options_match_the_help() {
 /// Every `lab` command of the first release is still in the help, with all its options.
 #[test]
 fn released_commands_and_options_are_in_the_help() {
-    let released = read("tests/real-servers/compatibility/data/commands.txt");
+    let released = read("tests/stored-data/data/commands.txt");
     let commands = captures(r"(?m)^lab ([a-z-]+)", &released);
     assert!(commands.len() > 10, "only {} commands", commands.len());
     for command in commands {

@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use protocol::course;
+use run_protocol::course;
 use serde_json::Value;
 use toml_edit::DocumentMut;
 
@@ -74,7 +74,7 @@ fn tools_and_the_tests_of_raft_do_not_depend_on_labs() {
         assert!(labs.is_empty(), "{tool} depends on {labs:?}");
     }
     let of_generator = reachable_from("handout");
-    assert!(!of_generator.contains("protocol"), "the first task waits for {of_generator:?}");
+    assert!(!of_generator.contains("run-protocol"), "the first task waits for {of_generator:?}");
     assert!(
         reachable_from("linearizability").is_empty(),
         "the checker must not depend on other workspace crates"
@@ -159,7 +159,7 @@ fn ci_runs_all_checks() {
 }
 
 /// Folders with crates that can replace a reference solution.
-const REPLACEMENT_FOLDERS: [&str; 2] = ["tests/solutions", "tests/isolation/stand-ins"];
+const REPLACEMENT_FOLDERS: [&str; 2] = ["tests/solutions", "tests/isolation/forwarders"];
 
 /// A replacement crate declares every feature that any crate requests from the lab. Otherwise cargo
 /// refuses to build anything.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use milestones::milestones_of;
-use protocol::course::STEPS;
+use run_protocol::course::STEPS;
 use staff::handout::{anchors, resolve_link_target};
 
 use super::pages::{Page, all_file_paths, read_page, regex, workspace};

@@ -4,8 +4,8 @@
 use std::{path::Path, sync::LazyLock};
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
-use protocol::{course::Edition, shell::quote_word};
 use regex_lite::Regex;
+use run_protocol::{course::Edition, shell::quote_word};
 use staff::handout::{Handout, HandoutScope, Lab};
 use test_support::output_to_string;
 

@@ -1,7 +1,7 @@
 //! Checks that each milestone leads to a section that explains it.
 
 use milestones::milestones_of;
-use protocol::course::STEPS;
+use run_protocol::course::STEPS;
 use staff::handout::anchors;
 
 use super::pages::{read, regex};

@@ -8,8 +8,8 @@ use std::{
 };
 
 use proc_macro2::{TokenStream, TokenTree};
-use protocol::course::Edition;
 use regex_lite::Regex;
+use run_protocol::course::Edition;
 use runner::workspace::list_source_entries;
 use staff::handout::{Handout, HandoutScope, Lab, find_workspace_root};
 
@@ -104,7 +104,7 @@ fn read_sources(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
 /// The paths of code that a blank handout may share with our solutions.
 const PROVIDED_PATHS: [&str; 8] = [
     // The crates that replace a lab in isolated runs repeat its interface.
-    "tests/isolation/stand-ins/",
+    "tests/isolation/forwarders/",
     // So does the in-memory log that replaces Raft.
     "tests/solutions/stand-in-raft/src/lib.rs",
     // The example tests, which the documentation shows too.

@@ -3,11 +3,11 @@
 use std::{collections::BTreeSet, fs, path::Path};
 
 use milestones::milestones_of;
-use protocol::{
+use regex_lite::Regex;
+use run_protocol::{
     TestKind,
     course::{Edition, is_my_test},
 };
-use regex_lite::Regex;
 use staff::handout::{
     Handout, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, anchors, find_workspace_root,
 };

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use protocol::course::Edition;
 use regex_lite::Regex;
+use run_protocol::course::Edition;
 use staff::handout::HandoutScope;
 use tempfile::TempDir;
 

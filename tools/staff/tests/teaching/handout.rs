@@ -9,8 +9,8 @@ use std::{
     sync::OnceLock,
 };
 
-use protocol::course::Edition;
 use regex_lite::Regex;
+use run_protocol::course::Edition;
 use staff::handout::{
     Handout, HandoutScope, HandoutStyle, KvraftKind, Lab, find_workspace_root, recorded_scope,
 };
@@ -273,16 +273,16 @@ const FRAMEWORK_CRATES: &[&str] = &[
     "tests/framework/cluster-core",
     "tests/framework/diagnosis",
     "tests/framework/linearizability",
-    "tests/framework/protocol",
+    "tests/framework/run-protocol",
     "tests/framework/referee",
     "tests/framework/simulator",
     "tests/framework/trace",
-    "tests/isolation/host",
+    "tests/isolation/isolation-host",
     "tests/isolation/kvraft-host",
     "tests/isolation/kvraft1-host",
     "tests/isolation/kvsrv1-host",
-    "tests/isolation/messages",
-    "tests/isolation/proxy",
+    "tests/isolation/isolation-protocol",
+    "tests/isolation/isolation-proxy",
     "tests/isolation/raft-host",
     "tests/isolation/shardctrler-host",
     "tests/isolation/shardkv-host",
@@ -337,14 +337,15 @@ fn only_known_files_are_handed_out() {
     for (part, scope, handout) in all_handouts() {
         let solutions = allowed_solution_folders(scope);
         let labs = || Lab::ALL.into_iter().filter(|lab| solutions.contains(&lab.folder()));
-        let suites =
-            labs().map(Lab::course_table_entry).flat_map(protocol::course::Lab::folders_with_tests);
+        let suites = labs()
+            .map(Lab::course_table_entry)
+            .flat_map(run_protocol::course::Lab::folders_with_tests);
         let crates: Vec<&str> =
             suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
         let mut others =
             ["docs/src", "docs/demo.html", "tools/grading/policy"].map(str::to_owned).to_vec();
         others.extend(
-            labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.solution_crate_name())),
+            labs().map(|lab| format!("tests/isolation/forwarders/{}", lab.solution_crate_name())),
         );
         others.extend(scope.builds_on(Lab::RAFT).then(|| "tests/solutions/stand-in-raft".into()));
         others.extend(TOP_LEVEL_FILES.into_iter().chain(["tools/xtask/run"]).map(str::to_owned));

@@ -202,7 +202,7 @@ fn clicking_a_column_heading_sorts_the_table() {
 fn released_policies_keep_their_points() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let folder = tempfile::tempdir().expect("a folder");
-    for release in compatibility::releases() {
+    for release in stored_data::releases() {
         let commit = release.commit;
         let default_folder = match commit {
             "d9b76f1" => "tests/policy",

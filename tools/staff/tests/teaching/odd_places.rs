@@ -92,7 +92,8 @@ impl Workspace {
 
     #[track_caller]
     fn run_with_environment(&self, code: i32, line: &str, environment: &[(&str, &str)]) -> String {
-        let line = line.replace("ODD", &protocol::shell::quote_word(NAME_WITH_SPECIAL_CHARACTERS));
+        let line =
+            line.replace("ODD", &run_protocol::shell::quote_word(NAME_WITH_SPECIAL_CHARACTERS));
         let mut command = Command::new("sh");
         for name in ["SEED", "RUNS", "JOBS", "CLOCK", "TIME_LIMIT"] {
             command.env_remove(format!("LAB_{name}"));
@@ -166,7 +167,7 @@ fn the_replay_command_uses_the_same_replacement_raft_as_the_test() {
         .expect("it can be renamed");
     let shown = workspace.run(
         0,
-        &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::quote_word(&other)),
+        &format!("make test-3A TEST=TestBasic3A RAFT={}", run_protocol::shell::quote_word(&other)),
     );
     assert_contains_all(&shown, &["... Passed"]);
     assert_eq!(

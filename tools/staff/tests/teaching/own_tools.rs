@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use protocol::{
+use regex_lite::Regex;
+use run_protocol::{
     TestKind,
     course::{edition_of, lab_of_part},
 };
-use regex_lite::Regex;
 use serde_json::{Value, json};
 use staff::handout::{Handout, HandoutScope, HandoutStyle, Lab};
 use toml_edit::DocumentMut;

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use staff::handout::{HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, recorded_scope};
 use tempfile::TempDir;
 use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};

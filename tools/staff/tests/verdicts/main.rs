@@ -21,7 +21,7 @@ use std::{
     sync::{Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
-use protocol::course::{self, Lab};
+use run_protocol::course::{self, Lab};
 use runner::build::query_cargo_directories;
 use test_support::{PlayPage, assert_contains_all, includes_repetitions, output_to_string};
 use xtask::copy::{COPIES_FOLDER, Replacement, copy_name};

@@ -9,7 +9,7 @@ use std::{
 };
 
 use milestones::milestones_of;
-use protocol::{
+use run_protocol::{
     Judgement,
     course::{LABS, Lab, lab_of_crate},
 };

@@ -8,8 +8,8 @@
 use std::{collections::BTreeSet, env, fs, path::Path, process::Command, sync::Mutex, thread};
 
 use milestones::{Milestone, Purpose, Rule, milestones_of};
-use protocol::course::{self, LABS, Lab, Step};
 use regex_lite::Regex;
+use run_protocol::course::{self, LABS, Lab, Step};
 use test_support::{includes_repetitions, one_of_each_kind, output_to_string};
 
 use crate::{build_lab_program, classic_crates, mapreduce, patch_file, workspace};

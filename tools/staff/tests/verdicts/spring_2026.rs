@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, path::Path, process::Command};
 
-use protocol::course::lab_of_part;
+use run_protocol::course::lab_of_part;
 use serde_json::Value;
 use test_support::assert_contains_all;
 use xtask::copy::Replacement;

@@ -4,7 +4,7 @@
 //! reference.
 
 use milestones::milestones_of;
-use protocol::course::{Lab, lab_of_crate};
+use run_protocol::course::{Lab, lab_of_crate};
 use test_support::{assert_contains_all, includes_repetitions, output_to_string};
 
 use crate::{Solution, actor_stack, ordinary::assert_no_remarks};

@@ -13,7 +13,7 @@ use crate::{
 /// The cargo features that enable the real servers and their tests. They are off when the labs'
 /// tests are built.
 pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
-    "torture/end-to-end,kvraft/read-index,shardkv/programs,library-tests/servers";
+    "torture/end-to-end,kvraft/read-index,shardkv/programs,labs-as-libraries/servers";
 /// The cargo flag that enables the features with which the real servers are built for fault
 /// injection and benchmarks.
 const TORTURE_FEATURES_FLAG: &str = "--features=torture/real,kvraft/read-index";
@@ -82,7 +82,7 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
             "shardctrler",
             "shardkv",
             "torture",
-            "library-tests",
+            "labs-as-libraries",
         ];
         cargo
             .args(packages.map(|name| format_option("package", name)))
@@ -131,7 +131,7 @@ pub(crate) fn check_disks(request: &MakeInvocation) -> Result {
 
 /// Implements `make check-compat`: compares the public interfaces with an earlier commit.
 pub(crate) fn check_compat(request: &MakeInvocation) -> Result {
-    let mut script = Command::new("tests/real-servers/compatibility/interfaces.sh");
+    let mut script = Command::new("tests/stored-data/interfaces.sh");
     script.arg(BuildConfiguration::without_replacements(request)?.target_dir.join("compat"));
     script.args(request.get("BASE")).replace_process()
 }

@@ -1,6 +1,6 @@
 //! Follows a configuration through the controllers that propose, complete and publish it.
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 use trace::{Operation, Outcome, gid_of};
 
 use crate::{

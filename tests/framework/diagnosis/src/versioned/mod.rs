@@ -18,7 +18,7 @@ mod puts;
 mod submits;
 mod waits;
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 
 use crate::{Diagnosis, calls::Call, evidence::Evidence};
 

@@ -1,6 +1,6 @@
 //! Follows a versioned Put through its attempts, its log entries and the snapshots.
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 use trace::Outcome;
 
 use super::operations::{Contradiction, first_contradiction};

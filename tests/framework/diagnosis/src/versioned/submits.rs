@@ -1,6 +1,6 @@
 //! Follows a call of `submit`, in the tests of `rsm`, to the log entry that answered it.
 
-use protocol::Symptom;
+use run_protocol::Symptom;
 use trace::{EventKind, Operation, Outcome};
 
 use crate::{

@@ -5,7 +5,7 @@
 
 use std::{fmt::Display, panic::Location};
 
-use protocol::{FailureKind, JudgedRule, Judgement};
+use run_protocol::{FailureKind, JudgedRule, Judgement};
 
 use super::Sim;
 use crate::{checks::Proof, panics};

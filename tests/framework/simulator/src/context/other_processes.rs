@@ -1,7 +1,7 @@
 //! Adds the events of other processes to the trace. They have their own times, and arrive out of
 //! order, so they are written together when the run ends.
 
-use protocol::TraceMode;
+use run_protocol::TraceMode;
 use serde_json::Value;
 
 use super::{RunNotes, Sim};

@@ -2,7 +2,7 @@
 
 use std::{fmt::Display, panic::Location};
 
-use protocol::{Failure, FailureKind, Symptom};
+use run_protocol::{Failure, FailureKind, Symptom};
 
 use super::Sim;
 

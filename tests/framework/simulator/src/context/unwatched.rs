@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use protocol::{Clock, FaultSelection, RunSpec};
+use run_protocol::{Clock, FaultSelection, RunSpec};
 
 use super::Sim;
 use crate::{checks::Checks, scheduler::Scheduler, wire::RunOutput};
@@ -35,7 +35,7 @@ impl Sim {
             test: "A".into(),
             seed,
             clock: Clock::Virtual,
-            trace: protocol::TraceMode::Off,
+            trace: run_protocol::TraceMode::Off,
             wall_limit_seconds: f64::INFINITY,
             seconds_max: None,
             play: FaultSelection::Chance,

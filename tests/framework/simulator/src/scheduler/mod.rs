@@ -13,7 +13,7 @@ mod timetable;
 use std::{borrow::Cow, collections::HashMap, fs, io, path::PathBuf, sync::Arc, time::Duration};
 
 use labrpc::{Chance, Draw};
-use protocol::{
+use run_protocol::{
     Clock, Failure, FaultSelection, RunSpec,
     schedule::{Decision, Schedule, ScheduleAction},
 };

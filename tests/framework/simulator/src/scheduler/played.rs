@@ -2,7 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
-use protocol::schedule::{Schedule, ScheduleAction};
+use run_protocol::schedule::{Schedule, ScheduleAction};
 use tokio::time::Instant;
 
 use crate::lock::Lock;

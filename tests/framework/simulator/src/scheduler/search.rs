@@ -36,7 +36,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::{
+use run_protocol::{
     Failure, FailureKind, JsonLine, SearchParameters, SearchReport,
     schedule::{Decision, Schedule, ScheduleAction},
 };

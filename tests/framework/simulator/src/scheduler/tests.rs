@@ -1,7 +1,7 @@
 //! Tests that servers and messages behave as a schedule specifies.
 
 use labrpc::Chooser as _;
-use protocol::{FailureKind, SearchParameters};
+use run_protocol::{FailureKind, SearchParameters};
 
 use super::*;
 use crate::context::Sim;

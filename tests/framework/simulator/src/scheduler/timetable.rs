@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use protocol::schedule::{Decision, ScheduleAction};
+use run_protocol::schedule::{Decision, ScheduleAction};
 
 use super::{Fault, played::FollowedSchedule};
 

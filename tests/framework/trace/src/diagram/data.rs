@@ -32,7 +32,7 @@ pub(super) struct Page {
     pub(super) test: String,
     /// The seed as a string, because JavaScript's numbers cannot hold 64 bits.
     pub(super) seed: String,
-    pub(super) clock: protocol::Clock,
+    pub(super) clock: run_protocol::Clock,
     /// The numbers of the damaged lines, which the diagram omits.
     pub(super) broken: Vec<usize>,
     /// The number of events that servers wrote after their crash, which the diagram omits.

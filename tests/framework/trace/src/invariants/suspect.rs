@@ -8,7 +8,7 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
-use protocol::{Clock, Failure};
+use run_protocol::{Clock, Failure};
 
 use crate::{Event, EventKind, Trace, invariants::Invariants};
 

@@ -6,8 +6,8 @@ pub mod rsm;
 
 use kvsrv1::{Error, KvClerk, Version, to_result};
 use labrpc::End;
-use messages::spring_2026::{KvCall, Kvraft1Call, Kvraft1Server};
-use proxy::{Client, Process, Setup};
+use isolation_protocol::spring_2026::{KvCall, Kvraft1Call, Kvraft1Server};
+use isolation_proxy::{Client, Process, Setup};
 use raft::{Persister, Raft, RaftEnd, ServerId};
 
 /// The name of the executable that contains the solution.
@@ -25,7 +25,7 @@ impl KvServer {
         persister: Persister,
         maxraftstate: Option<usize>,
     ) -> KvServer {
-        let lab = messages::encode(&Kvraft1Server { is_counter: false, maxraftstate });
+        let lab = isolation_protocol::encode(&Kvraft1Server { is_counter: false, maxraftstate });
         KvServer(Raft::of(Process::start(HOST_PROGRAM, Setup::server(&peers, me, persister, lab))))
     }
 
@@ -52,7 +52,7 @@ pub struct Clerk(Client<Vec<String>, Kvraft1Call>);
 impl Clerk {
     /// Creates a clerk. `servers[i]` leads to server `i`.
     pub fn new(servers: &[End]) -> Clerk {
-        let (names, make_end) = proxy::named_ends(servers);
+        let (names, make_end) = isolation_proxy::named_ends(servers);
         Clerk(Client::new(HOST_PROGRAM, names, make_end))
     }
 

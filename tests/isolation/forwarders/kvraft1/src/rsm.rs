@@ -9,8 +9,8 @@ use std::{
 };
 
 use labgob::{DecodeError, Decoder};
-use messages::spring_2026::Kvraft1Server;
-use proxy::{Process, Setup};
+use isolation_protocol::spring_2026::Kvraft1Server;
+use isolation_proxy::{Process, Setup};
 use raft::{Persister, Raft, RaftEnd, ServerId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::sync::watch;
@@ -64,9 +64,9 @@ impl<S: StateMachine> Rsm<S> {
         maxraftstate: Option<usize>,
         machine: S,
     ) -> Rsm<S> {
-        let lab = messages::encode(&Kvraft1Server { is_counter: true, maxraftstate });
+        let lab = isolation_protocol::encode(&Kvraft1Server { is_counter: true, maxraftstate });
         let (mut setup, mirror) = (Setup::server(&peers, me, persister, lab), Mutex::new(machine));
-        setup.ends.push(proxy::callback_end(move |state, _| {
+        setup.ends.push(isolation_proxy::callback_end(move |state, _| {
             let mut mirror = mirror.lock().unwrap_or_else(PoisonError::into_inner);
             mirror.restore(&mut Decoder::new(&state)).expect("the machine is the tests' counter");
         }));
@@ -77,11 +77,11 @@ impl<S: StateMachine> Rsm<S> {
 
     /// Submits a command in the server's process. The call fails if that process is killed.
     pub async fn submit(&self, command: S::Command) -> Result<S::Output, NotLeader> {
-        let output = self.process.operate(messages::encode(&command));
+        let output = self.process.operate(isolation_protocol::encode(&command));
         let mut is_killed = self.is_killed.subscribe();
         tokio::select! {
             biased;
-            output = output => proxy::decode::<Option<S::Output>>(&output).ok_or(NotLeader),
+            output = output => isolation_proxy::decode::<Option<S::Output>>(&output).ok_or(NotLeader),
             _ = is_killed.wait_for(|&is_killed| is_killed) => Err(NotLeader),
         }
     }

@@ -10,8 +10,8 @@ mod lock;
 
 use bytes::Bytes;
 use labrpc::{End, Service};
-use messages::spring_2026::{KvCall, Kvsrv1Call, Kvsrv1Client};
-use proxy::{Process, Setup};
+use isolation_protocol::spring_2026::{KvCall, Kvsrv1Call, Kvsrv1Client};
+use isolation_proxy::{Process, Setup};
 use raft_storage::persister::Persister;
 use simulator::processes::HEAP_SERVICE;
 
@@ -22,7 +22,7 @@ pub use lock::Lock;
 /// The name of the executable that contains the solution.
 const HOST_PROGRAM: &str = "kvsrv1-host";
 
-type Client = proxy::Client<Kvsrv1Client, Kvsrv1Call>;
+type Client = isolation_proxy::Client<Kvsrv1Client, Kvsrv1Call>;
 
 /// The server. Clones are handles to the same server.
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ pub struct Clerk(Client);
 impl Clerk {
     /// Creates a clerk of the server that this endpoint leads to.
     pub fn new(server: End) -> Clerk {
-        let (mut names, make_end) = proxy::named_ends(&[server]);
+        let (mut names, make_end) = isolation_proxy::named_ends(&[server]);
         Clerk(Client::new(HOST_PROGRAM, Kvsrv1Client::Clerk(names.remove(0)), make_end))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{future::pending, sync::Arc};
 
-use messages::spring_2026::{Kvsrv1Call, Kvsrv1Client};
+use isolation_protocol::spring_2026::{Kvsrv1Call, Kvsrv1Client};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::{Client, HOST_PROGRAM, KvClerk, call_clerk};
@@ -22,7 +22,7 @@ impl Lock {
     pub fn new(name: &str) -> Lock {
         let (sender, clerk_calls) = mpsc::unbounded_channel();
         // The send fails if the test has dropped the lock.
-        let clerk = proxy::callback_end(move |call, output| drop(sender.send((call, output))));
+        let clerk = isolation_proxy::callback_end(move |call, output| drop(sender.send((call, output))));
         let new = Kvsrv1Client::Lock(name.into());
         let client = Client::new(HOST_PROGRAM, new, Arc::new(move |_| clerk.clone()));
         Lock { client, clerk_calls }
@@ -48,7 +48,7 @@ impl Lock {
             let current = next.take();
             let execute = async {
                 let Some((call, output)) = current else { return pending().await };
-                drop(output.send(call_clerk(clerk, proxy::decode(&call)).await.into()));
+                drop(output.send(call_clerk(clerk, isolation_proxy::decode(&call)).await.into()));
             };
             tokio::select! {
                 biased;

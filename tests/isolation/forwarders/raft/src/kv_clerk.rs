@@ -1,7 +1,7 @@
 //! The clerk proxy for Labs 3 and 4B.
 
 use labrpc::End;
-use messages::service::KvOperation;
+use isolation_protocol::service::KvOperation;
 
 use crate::{Clerk, MakeEnd};
 

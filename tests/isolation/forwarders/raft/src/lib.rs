@@ -2,7 +2,7 @@
 //! tests must not share a process with the code under test (`ISOLATE=1`).
 //!
 //! It has the interface of Lab 2, but does not implement Raft. Each server is a program that
-//! contains the solution (crate `host`). The crate `proxy` starts it and communicates with it.
+//! contains the solution (crate `isolation-host`). The crate `isolation-proxy` starts it and communicates with it.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -11,12 +11,12 @@ mod kv_clerk;
 
 use bytes::Bytes;
 use labrpc::{ClientEnd, Service};
-use messages::{Action, Event};
+use isolation_protocol::{Action, Event};
 use tokio::sync::watch;
 
 pub use clerk::Clerk;
 pub use kv_clerk::KvClerk;
-pub use proxy::{MakeEnd, Process, Setup, Storage};
+pub use isolation_proxy::{MakeEnd, Process, Setup, Storage};
 pub use raft_storage::{
     apply::{ApplyMsg, ApplyReceiver, ApplySender, apply_channel},
     persister::Persister,
@@ -113,7 +113,7 @@ impl Raft {
 }
 
 /// Converts a status received from a server's process.
-fn status_from_message(status: messages::Status) -> Status {
+fn status_from_message(status: isolation_protocol::Status) -> Status {
     let role = ["follower", "candidate", "leader"].into_iter().find(|role| *role == status.role);
     Status {
         server: status.server as ServerId,

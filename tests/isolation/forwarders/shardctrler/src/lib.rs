@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use labrpc::End;
-use messages::service::{Configuration, CtrlerOperation, CtrlerOutput};
+use isolation_protocol::service::{Configuration, CtrlerOperation, CtrlerOutput};
 use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
 
 /// How many shards there are.

@@ -4,7 +4,7 @@
 #![warn(clippy::disallowed_methods)]
 
 use labrpc::End;
-use messages::service::ShardKvArgs;
+use isolation_protocol::service::ShardKvArgs;
 use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
 use shardctrler::{Gid, N_SHARDS};
 

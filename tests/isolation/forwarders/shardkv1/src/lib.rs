@@ -6,20 +6,20 @@
 pub mod shardcfg;
 
 use kvsrv1::{Error, KvClerk, Version, to_result};
-use messages::{
+use isolation_protocol::{
     service::ShardKvArgs,
     spring_2026::{KvCall, Shardkv1Call, Shardkv1Client},
 };
-use proxy::{Process, Setup};
+use isolation_proxy::{Process, Setup};
 use raft::{Persister, Raft, RaftEnd, ServerId};
 use shardcfg::{Gid, ShardConfig};
 
-pub use proxy::MakeEnd;
+pub use isolation_proxy::MakeEnd;
 
 /// The name of the executable that contains the solution.
 const HOST_PROGRAM: &str = "shardkv1-host";
 
-type Client = proxy::Client<Shardkv1Client, Shardkv1Call>;
+type Client = isolation_proxy::Client<Shardkv1Client, Shardkv1Call>;
 
 /// A server. Clones are handles to the same server.
 #[derive(Clone, Debug)]
@@ -35,7 +35,7 @@ impl ShardServer {
         maxraftstate: Option<usize>,
     ) -> ShardServer {
         let raft_state_bytes_max = maxraftstate.map(|bytes| bytes as u64);
-        let lab = messages::encode(&ShardKvArgs { raft_state_bytes_max, gid });
+        let lab = isolation_protocol::encode(&ShardKvArgs { raft_state_bytes_max, gid });
         let setup = Setup::server(&peers, me, persister, lab);
         ShardServer(Raft::of(Process::start(HOST_PROGRAM, setup)))
     }

@@ -1,5 +1,5 @@
 //! Compares the layout of all stored and transmitted types with the layout that was recorded for
-//! the current version. `tests/real-servers/compatibility/data` has one file per version.
+//! the current version. `tests/stored-data/data` has one file per version.
 
 use std::{fs, path::Path};
 
@@ -36,7 +36,7 @@ fn assert_matches_recording(name: &str, number: u32, parts: &[(&str, String)]) {
     let parts: Vec<String> =
         parts.iter().map(|(title, layout)| format!("# {title}\n{layout}")).collect();
     let (now, file) = (parts.join("\n"), format!("{name}-{number}.txt"));
-    let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data").join(&file);
+    let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../stored-data/data").join(&file);
     if fs::read_to_string(&recorded).is_ok_and(|before| before == now) {
         return;
     }

@@ -1,5 +1,5 @@
 //! Checks that servers can open the data directories of earlier releases without losing data.
-//! `tests/real-servers/compatibility/data/README.md` describes their contents.
+//! `tests/stored-data/data/README.md` describes their contents.
 
 use std::{
     collections::BTreeMap,
@@ -8,7 +8,6 @@ use std::{
     process::Stdio,
 };
 
-use compatibility::{Release, releases};
 use flate2::read::GzDecoder;
 use kvraft::{
     KvClerk,
@@ -16,6 +15,7 @@ use kvraft::{
 };
 use labrpc::{End, tcp::Party};
 use shardkv::real_server::{AnyClerk, Directory};
+use stored_data::{Release, releases};
 
 use crate::harness::{
     Group, command_for_program, copy_directory, kvctl_output, random_loopback_host,
@@ -26,7 +26,7 @@ use crate::harness::{
 const FIRST_RELEASE: &str = "d9b76f1";
 
 fn archive_path(release: &str, name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../stored-data/data");
     folder.join(format!("{release}-{name}.tar.gz"))
 }
 
@@ -217,7 +217,7 @@ fn data_of_a_newer_version_is_refused() {
 /// the certificates named in it are missing.
 #[test]
 fn the_server_accepts_the_configuration_file_of_an_earlier_release() {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data/kvserver.toml");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../stored-data/data/kvserver.toml");
     let mut server = command_for_program("kvserver");
     let output = server
         .arg("--config")

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::Clock;
+use run_protocol::Clock;
 use simulator::{Case, Sim, cases};
 use tarpc::context;
 use tokio::time::Instant;

@@ -43,7 +43,7 @@ use std::{
 
 use futures::future::join_all;
 use labrpc::{Latency, Network};
-use protocol::Clock;
+use run_protocol::Clock;
 use simulator::{Case, Sim, cases};
 use tarpc::context;
 use tokio::{

@@ -4,7 +4,7 @@ use std::{iter::repeat_n, ops::Range, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use labrpc::{ClientEnd, End, Network, Server, Service};
-use protocol::Clock;
+use run_protocol::Clock;
 use serde::Serialize;
 use simulator::{Case, Sim, cases};
 use tarpc::{context, server::Serve};

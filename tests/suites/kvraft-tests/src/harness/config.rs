@@ -11,9 +11,9 @@ use std::{
 use clients::{OperationLog, SectionStartCounters};
 use cluster_core::{Cluster, ServerHandle};
 use linearizability::AnnotationKind;
-use protocol::Section;
 use raft_storage::{Term, persister::Persister, status::Status};
 use rand::{RngExt, rngs::SmallRng};
+use run_protocol::Section;
 use simulator::{Lock, Reliability, Sim};
 use tokio::runtime::Handle;
 

@@ -12,7 +12,7 @@ use std::{
 
 use clients::OperationLog;
 use labrpc::Latency;
-use protocol::{Clock, FailureKind};
+use run_protocol::{Clock, FailureKind};
 use simulator::Reliability::{Reliable, Unreliable};
 use simulator::{Sim, Symptom};
 use tokio::{task::JoinHandle, time::Instant};

@@ -13,8 +13,8 @@ use cluster_core::{ServerControls, ServerHandle};
 use kvsrv1_tests::{OpaqueCall, Operation, Outcome, Reliability, Tester, trace_call};
 use labgob::{DecodeError, Decoder};
 use labrpc::Latency;
-use protocol::FailureKind;
 use raft_storage::{ServerId, Term};
+use run_protocol::FailureKind;
 use serde::{Deserialize, Serialize};
 use simulator::Sim;
 use tokio::{

@@ -8,7 +8,7 @@ use std::{pin::pin, sync::Arc, time::Duration};
 
 use futures::FutureExt;
 use labrpc::{Latency, Server, Service};
-use protocol::Clock;
+use run_protocol::Clock;
 use simulator::{Case, Lock, Preempter, Sim, cases};
 use tokio::{
     task::{coop, yield_now},

@@ -12,8 +12,8 @@ use std::{
 use clients::{OperationLog, SectionStartCounters};
 use labrpc::{Latency, Network};
 use linearizability::versioned::VersionedModel;
-use protocol::Section;
 use rand::{RngExt, distr::Alphabetic, rngs::SmallRng};
+use run_protocol::Section;
 use simulator::{Lock, Reliability, Sim};
 
 use super::{

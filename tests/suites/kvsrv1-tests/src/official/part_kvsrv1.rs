@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use labrpc::Latency;
-use protocol::Clock;
+use run_protocol::Clock;
 use simulator::{Case, Sim, Symptom, cases};
 
 use crate::{

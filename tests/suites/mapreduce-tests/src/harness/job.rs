@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Failure, FailureKind, Section};
+use run_protocol::{Failure, FailureKind, Section};
 use simulator::{Sim, StepGuard};
 use tokio::process::Command;
 

@@ -5,7 +5,7 @@
 
 use std::{path::PathBuf, sync::Arc};
 
-use protocol::FailureKind;
+use run_protocol::FailureKind;
 use simulator::{Lock, Sim};
 
 use super::{panics::Panic, started::ProcessList, stuck_job};

@@ -3,7 +3,7 @@
 use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
 
 use nix::sys::signal::Signal;
-use protocol::prints;
+use run_protocol::prints;
 
 use super::{
     log_file::end_after_gap,

@@ -1,6 +1,6 @@
 //! The extra tests under the names of Spring 2026.
 
-use protocol::course::{Step, edition_of, lab_of_part};
+use run_protocol::course::{Step, edition_of, lab_of_part};
 use simulator::{Case, TestCase, TestKind};
 
 use crate::official::spring_2026::{CASES, PART};

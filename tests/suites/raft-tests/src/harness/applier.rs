@@ -6,11 +6,11 @@
 use std::panic::Location;
 
 use bytes::Bytes;
-use protocol::FailureKind;
 use raft_storage::{
     Index, Term,
     apply::{ApplyMsg, ApplyReceiver},
 };
+use run_protocol::FailureKind;
 use simulator::finding;
 
 use super::{

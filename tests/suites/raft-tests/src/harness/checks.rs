@@ -8,8 +8,8 @@ use std::{
 };
 
 use bytes::Bytes;
-use protocol::FailureKind;
 use raft_storage::{Index, Term};
+use run_protocol::FailureKind;
 use tokio::time::Instant;
 
 use super::{config::Config, logs::Value};

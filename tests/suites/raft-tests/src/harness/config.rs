@@ -12,9 +12,9 @@ use std::{
 use bytes::Bytes;
 use cluster_core::Cluster;
 use labrpc::Network;
-use protocol::Section;
 use raft_storage::persister::Persister;
 use rand::{RngExt, rngs::SmallRng};
+use run_protocol::Section;
 use simulator::{Lock, Reliability, Sim};
 
 use super::{

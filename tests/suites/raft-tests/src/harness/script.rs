@@ -3,8 +3,8 @@
 
 use std::{fmt::Display, panic::Location, time::Duration};
 
-use protocol::Clock;
 use raft_storage::{Index, Term};
+use run_protocol::Clock;
 use simulator::{Reliability::Reliable, RuleGuard, Sim};
 use tokio::time::Instant;
 

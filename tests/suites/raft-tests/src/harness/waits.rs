@@ -7,8 +7,8 @@ use std::{
     time::Duration,
 };
 
-use protocol::FailureKind;
 use raft_storage::Term;
+use run_protocol::FailureKind;
 use tokio::{task::JoinHandle, time::Instant};
 
 use crate::{Harness, Solution};

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, panic::Location};
 
 use labrpc::End;
-use protocol::FailureKind;
+use run_protocol::FailureKind;
 use simulator::StepGuard;
 
 use super::{

@@ -7,9 +7,9 @@ use std::sync::{
 
 use clients::SectionStartCounters;
 use cluster_core::Cluster;
-use protocol::Section;
 use raft_storage::status::Status;
 use rand::rngs::SmallRng;
+use run_protocol::Section;
 use simulator::{Lock, Reliability, Sim};
 
 use super::{

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::Clock;
+use run_protocol::Clock;
 use simulator::{Case, Reliability::Reliable, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 

@@ -11,9 +11,9 @@ use std::{
 use clients::{OperationLog, SectionStartCounters};
 use cluster_core::Cluster;
 use labrpc::{Latency, Network};
-use protocol::Section;
 use raft_storage::persister::Persister;
 use rand::{RngExt, rngs::SmallRng};
+use run_protocol::Section;
 use shardctrler_tests::{
     Answer, Clerk as ControllerClerk, Solution as _,
     common::{Config as Configuration, Gid, NEWEST},

@@ -22,7 +22,7 @@ use kvsrv1_tests::{
     spawn_concurrent_writers, trace_call, trace_configuration,
 };
 use labrpc::{Latency, Message};
-use protocol::FailureKind;
+use run_protocol::FailureKind;
 use simulator::{Lock, Payload, Sim};
 use tokio::{
     sync::mpsc,

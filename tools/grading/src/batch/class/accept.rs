@@ -11,7 +11,7 @@ use anyhow::{Result, anyhow, bail};
 use clap::Args;
 use itertools::Itertools;
 use plain_text::Encoding;
-use protocol::course::Edition;
+use run_protocol::course::Edition;
 use runner::{exit::PASSED, output::print_line, select::most_similar_name};
 use xtask::assignment::Naming;
 

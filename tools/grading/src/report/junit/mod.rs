@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use protocol::Failure;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestRerun, TestSuite};
+use run_protocol::Failure;
 use runner::failure;
 
 use super::describe;

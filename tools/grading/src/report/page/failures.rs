@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use itertools::Itertools;
 use maud::{Markup, html};
-use protocol::{Clock, Failure};
+use run_protocol::{Clock, Failure};
 
 use crate::{
     report::describe,

@@ -14,7 +14,7 @@ use std::{
 
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use progress::{BuildStart, CodeVersion, StepProgress};
-use protocol::{
+use run_protocol::{
     Failure, FailureKind, JudgedRule, Judgement, LIST_ARGUMENT, Section, TestCase, TestKind,
     TestListing,
     course::{Lab, Step, steps_selected_by},

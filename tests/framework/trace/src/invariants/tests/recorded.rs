@@ -1,6 +1,6 @@
 //! Tests of finding the first bad event in a recorded run.
 
-use protocol::Clock;
+use run_protocol::Clock;
 
 use super::*;
 use crate::{Header, Trace, VERSION, invariants::suspect::find_first_bad_event};
