@@ -96,9 +96,6 @@ mod waiting;
 pub use clerk::Clerk;
 pub use kv::{Kv, KvClerk, KvServer};
 pub use machine::StateMachine;
-/// The earlier name of [`real_server`].
-#[cfg(feature = "programs")]
-pub use real_server as program;
 #[cfg(feature = "programs")]
 use real_server::values;
 pub use rsm::{NotLeader, Rsm};

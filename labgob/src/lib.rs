@@ -161,19 +161,6 @@ pub fn encode_into<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Resul
     Tag::of::<T>().encode_into(value, out)
 }
 
-/// Like [`encode_into`], but uses the default tag of the type `Before`. Prefer a [`Tag`] with a
-/// fixed name, which does not change when a type is moved.
-///
-/// # Errors
-/// The same as for [`encode_into`].
-pub fn encode_into_as<Before, T>(value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError>
-where
-    Before: ?Sized,
-    T: Serialize + ?Sized,
-{
-    Tag::of::<Before>().encode_into(value, out)
-}
-
 /// Decodes one `T`, which must take up all of `bytes`.
 ///
 /// # Errors

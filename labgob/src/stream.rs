@@ -86,16 +86,6 @@ impl<'a> Decoder<'a> {
         self.get_tagged(Tag::of::<T>())
     }
 
-    /// Decodes the next value, which has the default tag of the type `Before`. See
-    /// [`encode_into_as`](crate::encode_into_as).
-    ///
-    /// # Errors
-    /// The same as for [`Decoder::get`].
-    #[inline]
-    pub fn get_as<Before: ?Sized, T: DeserializeOwned>(&mut self) -> Result<T, DecodeError> {
-        self.get_tagged(Tag::of::<Before>())
-    }
-
     /// Decodes the next value, which has the given tag.
     ///
     /// # Errors

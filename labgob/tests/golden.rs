@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use labgob::{Decoder, decode, encode, encode_into_as, encoded_len};
+use labgob::{Decoder, Tag, decode, encode, encoded_len};
 use serde::{Deserialize, Serialize};
 
 /// Returns the encoding of `value` without its tag.
@@ -97,11 +97,11 @@ fn a_struct_is_encoded_as_only_its_fields() {
 #[test]
 fn a_type_can_be_stored_under_the_tag_of_another_type() {
     let mut bytes = encode("before").unwrap();
-    encode_into_as::<Vec<u64>, _>(&(2_u8, [7_u64, 8]), &mut bytes).unwrap();
+    Tag::of::<Vec<u64>>().encode_into(&(2_u8, [7_u64, 8]), &mut bytes).unwrap();
     let mut decoder = Decoder::new(&bytes);
     assert_eq!(decoder.get::<String>().unwrap(), "before");
     assert_eq!(decoder.clone().get::<Vec<u64>>(), Ok(vec![7, 8]));
-    assert_eq!(decoder.get_as::<Vec<u64>, (u8, [u64; 2])>(), Ok((2, [7, 8])));
+    assert_eq!(decoder.get_tagged::<(u8, [u64; 2])>(Tag::of::<Vec<u64>>()), Ok((2, [7, 8])));
 }
 
 /// The course's `TestBytes` allows 68 bytes of overhead for a round trip with a 284-byte string.

@@ -35,7 +35,3 @@ pub const LATE_REQUEST_DELAY_MS: RangeInclusive<u64> = 27..=999;
 /// With [faults](crate::Faults), the maximum delay of a message that is not late. This is not part
 /// of the course's model.
 pub const FAULTY_DELAY: Duration = Duration::from_millis(20);
-
-#[doc(hidden)]
-#[deprecated(note = "use `FAULTY_DELAY`")]
-pub const ROUGH_DELAY: Duration = FAULTY_DELAY;

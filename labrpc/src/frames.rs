@@ -42,10 +42,6 @@ pub async fn accept_with_retry<T, F: Future<Output = io::Result<T>>>(
     }
 }
 
-// Older names, kept for compatibility.
-#[doc(hidden)]
-pub use self::{LastProgress as Moved, accept_with_retry as accepted};
-
 /// A two-way byte stream over any kind of socket.
 pub trait Wire: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Wire for T {}

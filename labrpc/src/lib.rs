@@ -32,7 +32,6 @@
 
 mod call;
 mod chooser;
-mod compat;
 pub mod constants;
 mod delivery;
 mod end;
@@ -49,8 +48,6 @@ pub mod tcp;
 mod timeout;
 
 pub use chooser::{Chance, Chooser, Draw};
-#[doc(hidden)]
-pub use compat::*;
 pub use end::{Carrier, ClientEnd, End, no_answer};
 pub use faults::Faults;
 pub use network::Network;

@@ -63,7 +63,7 @@ fn spawn_server(listener: Listener, counter: &CallCountingServer) -> JoinHandle<
     let counter = counter.clone();
     let service =
         Service::new("Count", move |ctx, request| counter.clone().serve().serve(ctx, request));
-    tokio::spawn(listener.serve(Server::new().with(service)))
+    tokio::spawn(listener.serve_until_dropped(Server::new().with(service)))
 }
 
 async fn listen(address: &str) -> (Listener, String) {

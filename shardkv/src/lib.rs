@@ -116,8 +116,5 @@ pub use handover::{Arrival, Departure, HandOver, SHARD, Shard};
 pub use key::key2shard;
 pub use machine::{Command, Output, ShardKv, Status};
 pub use place::Place;
-/// The earlier name of [`real_server`].
-#[cfg(feature = "servers")]
-pub use real_server as program;
 pub use rpc::{Refusal, ServerEnd, ShardKvService, ShardKvServiceClient};
 pub use server::ShardKvServer;

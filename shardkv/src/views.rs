@@ -17,11 +17,6 @@ impl ShardKvServer {
         self.rsm().inspect(|group| matches!(group.shards()[shard], Status::Serving(_)))
     }
 
-    /// Returns whether this group has an unfinished incoming transfer.
-    pub fn awaits_shards(&self) -> bool {
-        self.rsm().inspect(|group| !group.arrivals().is_empty())
-    }
-
     /// Returns whether this group is at configuration `num` and has no unfinished transfers.
     pub fn has_settled(&self, num: ConfigNum) -> bool {
         let settled = |group: &ShardKv| {

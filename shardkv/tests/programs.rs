@@ -134,7 +134,7 @@ async fn a_client_can_tell_that_a_server_cannot_call_its_peers() {
         let server = Party::new("lab", "server").expect("valid names").with_tls(load(change));
         let listener = server.listen("127.0.0.1:0").await.expect("any port");
         let address = listener.address().to_string();
-        tokio::spawn(listener.serve(Server::new()));
+        tokio::spawn(listener.serve_until_dropped(Server::new()));
         let problem = load(|_| {}).why_server_cannot_call(&address).await;
         assert_eq!(problem.is_some(), has_problem, "{problem:?}");
     }

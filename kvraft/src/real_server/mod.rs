@@ -16,7 +16,6 @@
 //! | `registration` | the RPCs about the identities and addresses of the groups of Lab 4 |
 
 mod chunks;
-mod compat;
 mod config_file;
 pub(crate) mod durable;
 pub mod founding;
@@ -45,8 +44,6 @@ pub use self::{
     durable::limit::{Growth, LimitedStore},
     process::{CONTROLLER, ServerProcess},
 };
-#[doc(hidden)]
-pub use compat::*;
 pub use kv_store::{KvFrontEnd, KvStore};
 pub use redis::{SLOTS, SlotOwner, Store, slot};
 pub use settings::{CLUSTER, Settings, address, paths};

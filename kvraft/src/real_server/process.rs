@@ -193,7 +193,7 @@ impl ServerProcess {
     /// belong to another group, or the signal handlers cannot be installed.
     ///
     /// # Cancel safety
-    /// Dropping the future stops neither Raft nor the open connections, and a failure of the disk
+    /// Dropping the future stops neither Raft nor the Redis clients, and a failure of the disk
     /// then goes unnoticed, so the process should exit.
     pub async fn serve(self, services: Arc<Server>, raft: &Raft) -> anyhow::Result<()> {
         if self.redis.is_some() {
@@ -227,7 +227,7 @@ impl ServerProcess {
             self.persister.close().await;
         };
         tokio::select! {
-            () = self.listener.serve(services) => {}
+            () = self.listener.serve_until_dropped(services) => {}
             () = shutdown => {}
             () = raft.stopped() => anyhow::bail!("the server was killed, or has panicked"),
             mismatch = raft.mismatch() => return Err(mismatch.into()),

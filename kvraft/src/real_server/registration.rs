@@ -6,19 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use labrpc::{ClientEnd, Service};
 use serde::{Deserialize, Serialize};
 
-/// Lets the controller detect a group that has lost all its data directories and was started
-/// afresh.
-#[tarpc::service]
-pub trait RegistrationService {
-    /// Records `id` as the [random ID](raft::Raft::group_id) of group number `gid`. Returns
-    /// `Some(true)` on success, `Some(false)` if the group has joined under another ID, and `None`
-    /// if this server is not the leader.
-    async fn register(gid: u64, id: u64) -> Option<bool>;
-}
-
-/// A connection to one server of the controller.
-pub type RegistrationEnd = ClientEnd<RegistrationServiceRequest, RegistrationServiceResponse>;
-
 /// A group's request to serve under its number.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Application {
@@ -63,8 +50,9 @@ pub struct ControllerView {
 /// leader.
 #[tarpc::service]
 pub trait RegistryService {
-    /// Like [`RegistrationService::register`], but also handles a group from data format 1 or 2,
-    /// which has joined without an ID.
+    /// Records the [random ID](raft::Raft::group_id) of a group, so that the controller can detect
+    /// a group that has lost all its data directories and was started afresh. Returns whether the
+    /// group may serve. A group from data format 1 or 2 has joined without an ID.
     async fn admit(application: Application) -> Option<bool>;
     /// Replaces the addresses of group `gid`, or explains why that is not possible.
     async fn readdress(gid: u64, addresses: Vec<String>) -> Option<Result<(), String>>;

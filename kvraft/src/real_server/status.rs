@@ -77,8 +77,6 @@ pub struct StatusReporter {
     pub(super) redis: Option<String>,
 }
 
-#[doc(hidden)]
-pub use self::StatusReporter as Informant;
 
 impl StatusReporter {
     /// Returns the server's current status.

@@ -265,7 +265,7 @@ mod tests {
         let party = Party::new("test", "us").expect("the names are valid");
         let listener = party.listen("127.0.0.1:0").await.expect("any port");
         let link = ServerConnections::new(party, &listener.address().to_string(), None);
-        tokio::spawn(listener.serve(crate::Server::new()));
+        tokio::spawn(listener.serve_until_dropped(crate::Server::new()));
         *link.small.lock().await = ConnectionSlot { failures: 5, ..ConnectionSlot::default() };
         assert!(link.get_or_connect(&link.small).await.is_some(), "it listens");
         assert_eq!(link.small.lock().await.failures, 0);

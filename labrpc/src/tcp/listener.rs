@@ -68,24 +68,12 @@ impl Listener {
     /// Serves requests forever. Each connection and each request runs in its own task.
     ///
     /// # Cancel safety
-    /// Dropping the future closes the listening socket. Open connections are still served.
-    pub async fn serve(self, server: impl Into<Arc<Server>>) {
-        self.accept_connections(server.into(), &CancellationToken::new()).await;
-    }
-
-    /// Like [`Listener::serve`], for a server that may restart in the same process.
-    ///
-    /// # Cancel safety
     /// Dropping the future closes the listening socket and all its connections, so that clients
     /// connect to the next server at this address. Handlers that have started run to completion.
     pub async fn serve_until_dropped(self, server: impl Into<Arc<Server>>) {
         let closed = CancellationToken::new();
         let _close_on_drop = closed.drop_guard_ref();
-        self.accept_connections(server.into(), &closed).await;
-    }
-
-    /// Accepts connections forever, and serves each until it ends or `closed` is cancelled.
-    async fn accept_connections(self, server: Arc<Server>, closed: &CancellationToken) {
+        let server = server.into();
         let mut recent = RecentConnections::default();
         loop {
             let (stream, from) = next_connection(&self.socket).await;

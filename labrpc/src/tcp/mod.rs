@@ -21,7 +21,7 @@
 //! let service = Service::new("Hello", |ctx, request| Polite.serve().serve(ctx, request));
 //! let listener = Party::new("greeters", "server-1")?.listen("127.0.0.1:0").await?;
 //! let address = listener.address().to_string();
-//! tokio::spawn(listener.serve(Server::new().with(service)));
+//! tokio::spawn(listener.serve_until_dropped(Server::new().with(service)));
 //!
 //! let client = HelloClient::from(Party::new("greeters", "client")?.end(&address).client());
 //! assert_eq!(client.hello(context::current(), "Leslie".into()).await?, "hello Leslie");
@@ -56,8 +56,6 @@ use std::{
 
 pub use crate::frames::Wire;
 pub use greeting::{BadName, PROTOCOL};
-#[doc(hidden)]
-pub use listener::next_connection as next_visitor;
 pub use listener::{Listener, next_connection};
 pub use tls::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Tls};
 

@@ -43,10 +43,6 @@ pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClien
 
 use crate::{Clerk, MakeEnd, ShardKvServer, key2shard};
 
-// The earlier names of renamed items.
-#[doc(hidden)]
-pub use self::{Chunk as Piece, ChunkedTransport as Parts, stored_key as kept_key};
-
 /// The number of Redis slots in each shard. The last shard has a few less.
 const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
 

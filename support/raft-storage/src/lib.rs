@@ -10,7 +10,6 @@
 #![warn(clippy::disallowed_methods)]
 
 pub mod apply;
-mod compat;
 #[cfg(feature = "disk")]
 mod disk;
 pub mod persister;

@@ -261,13 +261,6 @@ impl Persister {
         Some(snapshot)
     }
 
-    /// Like `prepared`, but returns only whether the snapshot was written. A [`Change`] that
-    /// carries the original `snapshot` writes it again.
-    #[deprecated(note = "use prepared")]
-    pub async fn prepare(&self, snapshot: Bytes) -> bool {
-        self.prepared(snapshot).await.is_some()
-    }
-
     /// Returns whether the storage uses a disk, in which case saves take time.
     pub fn is_on_disk(&self) -> bool {
         #[cfg(feature = "disk")]

@@ -11,8 +11,8 @@ use toml_edit::{Array, DocumentMut, Item, TableLike, Value};
 use crate::{Error, Files, features, manifest, workspace::is_shared_with_reference};
 
 /// The features of the lab crates and the framework that only real servers use.
-const REAL_SERVER_FEATURES: [&str; 8] =
-    ["disk", "faults", "programs", "programs-tests", "read-index", "server", "servers", "tcp"];
+const REAL_SERVER_FEATURES: [&str; 7] =
+    ["disk", "faults", "programs", "read-index", "server", "servers", "tcp"];
 
 /// Removes everything that only real servers use. Code is recognised by its feature gate, wherever
 /// its file is.

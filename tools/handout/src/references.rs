@@ -72,18 +72,6 @@ pub fn anchors(page: &str) -> Vec<String> {
     anchors.iter().map(anchor).collect()
 }
 
-/// Returns the targets of a page's links, except for web addresses and anchors.
-pub fn link_targets(text: &str) -> impl Iterator<Item = &str> {
-    let targets = parse(text).filter_map(|event| match event {
-        Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
-            text.find(&*dest_url).map(|start| &text[start..start + dest_url.len()])
-        }
-        _ => None,
-    });
-    let own = targets.filter(|target| !target.contains("://") && !target.starts_with('#'));
-    own.map(|target| target.split('#').next().unwrap_or(target))
-}
-
 /// Joins `target` to `folder`, and resolves `.` and `..`.
 pub fn resolve_link_target(folder: &Path, target: &str) -> PathBuf {
     let mut path = PathBuf::new();

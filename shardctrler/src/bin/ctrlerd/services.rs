@@ -6,7 +6,7 @@ use kvraft::{
     Server,
     clerk::Identity,
     real_server::registration::{
-        Application, ControllerView, RegistrationService, RegistryService,
+        Application, ControllerView, RegistryService,
     },
     service::{Reply, ServiceEnd},
     session::Request,
@@ -20,13 +20,9 @@ use crate::registry::{Command, ControllerWithGroupIds};
 /// Returns the services for clerks, groups, `kvctl` and Raft.
 pub(crate) fn all(server: &Server<ControllerWithGroupIds>) -> labrpc::Server {
     let handler = Handler { server: server.clone(), process: rand::random() };
-    let registrar = handler.clone();
     labrpc::Server::new()
         .with(clerk_service(server))
         .with(server.raft().service())
-        .with(Service::new("RegistrationService", move |context, request| {
-            RegistrationService::serve(registrar.clone()).serve(context, request)
-        }))
         .with(Service::new("RegistryService", move |context, request| {
             RegistryService::serve(handler.clone()).serve(context, request)
         }))
@@ -55,12 +51,6 @@ impl Handler {
     async fn submit(&self, command: Command) -> Option<bool> {
         let request = Identity::new().request(command);
         Some(self.server.rsm().submit(request).await.ok()??.is_ok())
-    }
-}
-
-impl RegistrationService for Handler {
-    async fn register(self, _: Context, gid: Gid, id: u64) -> Option<bool> {
-        self.submit(Command::Register { gid, id }).await
     }
 }
 

@@ -169,9 +169,6 @@ pub fn track_rpc_call<F: Future>(
     Watched::new(future, owner)
 }
 
-#[doc(hidden)]
-pub use self::track_rpc_call as watched_call;
-
 /// Tracks a server's handler for a request.
 pub fn watched_handler<F: Future>(future: F, server: Arc<str>) -> Watched<F> {
     Watched::new(future, Some(server))

@@ -11,8 +11,6 @@
 #![warn(clippy::disallowed_methods)]
 
 mod caller;
-mod compat;
-mod completion;
 mod difference;
 mod events;
 mod history;
@@ -25,9 +23,6 @@ mod section;
 mod story;
 
 pub use caller::CallRecorder;
-#[doc(hidden)]
-pub use compat::*;
-pub use completion::expect_completion;
 pub use difference::describe_first_difference;
 pub use events::{
     trace_command_call, trace_command_return, trace_configuration, trace_kv_call, trace_kv_return,
@@ -40,3 +35,7 @@ pub use preempted::PreemptedLeader;
 pub use section::SectionStartCounters;
 pub use story::{Story, wait_until};
 pub use trace::{Operation, Outcome};
+
+/// How long a call may take if the servers that it needs are available. This allows for several
+/// elections and shard transfers, even with a slow Raft.
+const CALL_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);

@@ -75,10 +75,6 @@ impl PendingCalls {
     }
 }
 
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::PendingCalls as Unanswered;
-
 #[cfg(test)]
 mod tests {
     use simulator::Sim;

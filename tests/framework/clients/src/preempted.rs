@@ -9,7 +9,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use crate::completion::CALL_TIMEOUT;
+use crate::CALL_TIMEOUT;
 
 /// How many unlocks of Raft's mutex are tried as preemption points. A handler that polls Raft
 /// unlocks the mutex again and again, but it has called `Start` within this many unlocks.

@@ -5,7 +5,7 @@ use std::{fmt::Display, panic::Location, pin::pin, time::Duration};
 use simulator::{Lock, Sim, Symptom};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::completion::CALL_TIMEOUT;
+use crate::CALL_TIMEOUT;
 
 /// The steps that a test has taken so far, as sentences. A failure's message starts with them, so
 /// it never mentions a step that the run did not reach.

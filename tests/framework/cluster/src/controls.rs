@@ -50,7 +50,6 @@ impl ServerControls {
 impl From<ServerControls> for cluster_core::ServerControls {
     fn from(controls: ServerControls) -> Self {
         let ServerControls { kill, services, status, look, state, changes } = controls;
-        let look = Box::new(move || look().map(views::to_provided_status));
         Self { kill, services, status, look, state, changes }
     }
 }

@@ -18,8 +18,3 @@ pub mod views;
 pub use cluster_core::*;
 pub use controls::ServerControls;
 pub use service::link_server;
-
-/// The name of earlier releases.
-#[doc(hidden)]
-#[deprecated(note = "use `ServerControls`")]
-pub type Controls = ServerControls;

@@ -51,7 +51,7 @@ impl<S: Send + Sync + 'static> ServiceServer for LinkedServer<S> {
     }
 
     fn status(&self) -> Option<Status> {
-        views::status(self.raft()).map(views::to_provided_status)
+        views::status(self.raft())
     }
 
     fn watch_state(&self) -> Option<watch::Receiver<(Term, bool)>> {

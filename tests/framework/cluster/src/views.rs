@@ -37,22 +37,6 @@ pub fn status(raft: &Raft) -> Option<Status> {
     raft.status()
 }
 
-/// Converts a solution's status to the provided type. The two types differ only for a solution from
-/// one of the first two releases, whose handouts had their own copy of it.
-pub fn to_provided_status(status: Status) -> raft_storage::status::Status {
-    raft_storage::status::Status {
-        server: status.server,
-        role: status.role,
-        term: status.term,
-        voted_for: status.voted_for,
-        commit_index: status.commit_index,
-        last_applied: status.last_applied,
-        first_index: status.first_index,
-        last_index: status.last_index,
-        last_term: status.last_term,
-    }
-}
-
 /// Returns whether the service may install a leader's snapshot, according to
 /// `Raft::cond_install_snapshot`. The method is a leftover from the course. Without it, the answer
 /// is always true.
@@ -65,7 +49,3 @@ pub fn may_install_snapshot(raft: &Raft, term: Term, index: Index, snapshot: &[u
 pub fn watch_state(raft: &Raft) -> Option<watch::Receiver<(Term, bool)>> {
     raft.watch_state().into()
 }
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::may_install_snapshot as may_install;

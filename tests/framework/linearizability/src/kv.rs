@@ -84,11 +84,6 @@ impl Model for KvModel {
         Some(infer_order_from_reads(part))
     }
 
-    /// The name that `infer` had in earlier releases, kept for compatibility.
-    fn tell(&self, part: &Part<'_, Self>) -> Option<Inferred> {
-        self.infer(part)
-    }
-
     fn heap_size(&self, state: &Value) -> usize {
         state.own_size()
     }

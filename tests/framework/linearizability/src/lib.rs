@@ -69,12 +69,6 @@ mod tests;
 pub mod value;
 pub mod versioned;
 
-/// The name that [`inference`] had in earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub mod told {
-    pub use super::inference::{Inferred as Told, *};
-}
-
 pub use annotation::{Annotation, AnnotationKind};
 pub use check::check;
 pub use explain::explain;

@@ -79,12 +79,6 @@ pub trait Model: Sized {
     /// operations. Returns `None` if the model cannot derive enough of them, in which case the
     /// checker searches for an order. See [`inference`](super::inference).
     fn infer(&self, part: &Part<'_, Self>) -> Option<Inferred> {
-        self.tell(part)
-    }
-
-    /// The name that [`infer`](Self::infer) had in earlier releases, kept for compatibility.
-    #[doc(hidden)]
-    fn tell(&self, part: &Part<'_, Self>) -> Option<Inferred> {
         let _ = part;
         None
     }

@@ -64,8 +64,6 @@ struct OwnedTestCase {
     kind: TestKind,
     real_clock: bool,
     early: bool,
-    /// Suites of earlier releases lack this field.
-    #[serde(default)]
     white_box: bool,
     seed: Option<u64>,
 }

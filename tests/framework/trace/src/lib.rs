@@ -20,7 +20,6 @@
 //!
 //! This crate must not depend on any lab or on how a run is executed. Start reading at `table.rs`.
 
-mod compat;
 pub mod diagram;
 mod field_values;
 pub mod fold;
@@ -44,8 +43,6 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use compat::*;
 pub use messages::{Fate, Message, Messages};
 pub use names::Name;
 pub use operation::{Operation, OperationFields, Outcome};

@@ -35,7 +35,7 @@ fn party() -> Party {
 async fn serve(services: labrpc::Server) -> End {
     let listener = party().listen("127.0.0.1:0").await.expect("any port");
     let end = party().end(&listener.address().to_string());
-    tokio::spawn(listener.serve(services));
+    tokio::spawn(listener.serve_until_dropped(services));
     end
 }
 

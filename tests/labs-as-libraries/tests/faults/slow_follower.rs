@@ -104,7 +104,7 @@ async fn start_behind_proxy(follower: CountingFollower) -> (RaftEnd, Arc<AtomicU
     let service = Service::new("RaftService", move |ctx, request| {
         follower.clone().serve().serve(ctx, request)
     });
-    tokio::spawn(listener.serve(Server::new().with(service)));
+    tokio::spawn(listener.serve_until_dropped(Server::new().with(service)));
     let counter = held_bytes.clone();
     tokio::spawn(async move {
         while let Ok((near, _)) = proxy.accept().await {

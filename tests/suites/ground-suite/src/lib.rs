@@ -12,7 +12,6 @@
 //! This crate must not depend on Raft or anything above it, so that it compiles and passes whatever
 //! state a student's lab is in. Start reading at `labrpc/basic.rs`.
 
-mod compat;
 mod labgob;
 mod labrpc;
 mod sim;
@@ -21,8 +20,6 @@ pub use self::labrpc::{
     make_connected_end,
     probe::{CallOutcome, Client, NetworkWithProbe, ProbeServer, await_call_outcomes},
 };
-#[doc(hidden)]
-pub use compat::*;
 
 use simulator::Case;
 

@@ -26,10 +26,6 @@ pub struct GenericTest {
     pub random_keys: bool,
 }
 
-/// The name of earlier releases.
-#[deprecated(note = "use `GenericTest`")]
-pub type Generic = GenericTest;
-
 impl GenericTest {
     /// Returns the parameters for a test without faults or snapshots.
     pub const fn new(clients: usize, servers: usize) -> Self {

@@ -14,12 +14,7 @@ mod inside;
 pub mod interface;
 mod solution;
 
-#[doc(hidden)]
-#[allow(deprecated, reason = "this is the name of earlier releases")]
-pub use generic::Generic;
 pub use generic::GenericTest;
-#[doc(hidden)]
-pub use kvraft_tests::element;
 pub use kvraft_tests::{ELECTION_TIMEOUT, Settings, check_appends, text_to_append};
 pub use solution::LinkedSolution;
 

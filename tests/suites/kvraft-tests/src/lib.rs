@@ -14,15 +14,12 @@
 
 #![warn(clippy::disallowed_methods)]
 
-mod compat;
 mod extra;
 mod fixtures;
 mod harness;
 mod official;
 mod scenarios;
 
-#[doc(hidden)]
-pub use compat::*;
 pub use harness::*;
 pub use official::generic::{ELECTION_TIMEOUT, GenericTest, RECOVERY_TIMEOUT};
 

@@ -20,11 +20,6 @@ use simulator::Case;
 /// coordinator and the workers there.
 pub type JobHarness = mapreduce_tests::Harness<LinkedSolution>;
 
-/// The name of earlier releases.
-#[doc(hidden)]
-#[deprecated(note = "use `JobHarness`")]
-pub type Rig = JobHarness;
-
 /// Returns all tests of Lab 1, in the order of the course's script.
 pub fn cases() -> Vec<Case> {
     mapreduce_tests::register(&LinkedSolution);

@@ -8,7 +8,6 @@
 //! programs listed in [`interface`] and reads their files. Start reading at `official/part_1.rs`,
 //! then `harness/job.rs`.
 
-mod compat;
 mod extra;
 mod harness;
 pub mod interface;

@@ -49,7 +49,7 @@ impl RaftServer for LinkedServer {
     }
 
     fn status(&self) -> Option<Status> {
-        views::status(&self.0).map(views::to_provided_status)
+        views::status(&self.0)
     }
 
     fn may_install_snapshot(&self, term: Term, index: Index, snapshot: &[u8]) -> bool {

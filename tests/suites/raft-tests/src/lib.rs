@@ -15,15 +15,12 @@
 
 #![warn(clippy::disallowed_methods)]
 
-mod compat;
 mod extra;
 mod fixtures;
 mod harness;
 mod official;
 mod scenarios;
 
-#[doc(hidden)]
-pub use compat::*;
 pub use harness::*;
 
 use simulator::Case;

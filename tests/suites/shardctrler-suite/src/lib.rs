@@ -13,10 +13,6 @@ mod inside;
 pub mod interface;
 mod solution;
 
-#[doc(hidden)]
-pub use self::check_groups_and_balance as check;
-#[doc(hidden)]
-pub use shardctrler_tests::numbered;
 pub use shardctrler_tests::{Groups, Settings, group, group_with_gid_prefixed_servers};
 pub use solution::LinkedSolution;
 

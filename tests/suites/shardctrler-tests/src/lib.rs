@@ -11,15 +11,12 @@
 
 #![warn(clippy::disallowed_methods)]
 
-mod compat;
 mod extra;
 mod fixtures;
 mod harness;
 mod official;
 mod scenarios;
 
-#[doc(hidden)]
-pub use compat::*;
 pub use extra::{check_balanced_with_fewest_moves, make_random_change};
 pub use harness::*;
 

@@ -19,9 +19,6 @@ pub use shardkv_tests::{
     AppenderSettings, Appenders, ExpectedValues, RandomOpClients, SERVERS_PER_GROUP, Settings,
     join_first_group_and_put_ten_keys,
 };
-#[doc(hidden)]
-#[allow(deprecated, reason = "these are the names of earlier releases")]
-pub use shardkv_tests::{Appending, RandomOps, SERVERS, Values, ten_keys};
 pub use solution::LinkedSolution;
 
 /// The harness of one test. It returns the solution's own servers and configurations.
@@ -35,11 +32,6 @@ pub type Group = shardkv_tests::Group<LinkedSolution>;
 
 /// A list of configurations that replaces the controller.
 pub type ScriptedController = shardkv_tests::Script<LinkedSolution>;
-
-/// The name of earlier releases.
-#[doc(hidden)]
-#[deprecated(note = "use `ScriptedController`")]
-pub type Script = ScriptedController;
 
 /// The tests of Lab 4B, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {

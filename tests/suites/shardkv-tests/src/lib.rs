@@ -13,15 +13,12 @@
 
 #![warn(clippy::disallowed_methods)]
 
-mod compat;
 mod extra;
 mod fixtures;
 mod harness;
 mod official;
 mod scenarios;
 
-#[doc(hidden)]
-pub use compat::*;
 pub use extra::LARGE_SHARD_CASES;
 pub use harness::*;
 

@@ -1,7 +1,6 @@
 //! What one process has printed and done, in order.
 //!
-//! Its events come from `src/given/apps/timeline.rs` of the lab, as lines among its prints. The
-//! suite does not import that module, because solutions from the first handouts lack it.
+//! Its events come from `src/given/apps/timeline.rs` of the lab, as lines among its prints.
 
 use std::{collections::VecDeque, time::UNIX_EPOCH};
 

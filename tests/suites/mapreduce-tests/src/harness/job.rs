@@ -74,12 +74,6 @@ impl<S: Solution> Harness<S> {
         Self::in_folder(sim, name, create_temporary_folder())
     }
 
-    /// Works like `new`, but on a different file system from the system's temporary directory.
-    /// Returns `None` if no such file system is writable.
-    pub fn on_other_file_system(sim: &Sim, name: &'static str) -> Option<Self> {
-        temp_dir_on_other_file_system().map(|root| Self::with_books(sim, name, root))
-    }
-
     fn with_books(sim: &Sim, name: &'static str, root: TestFolder) -> Self {
         let (files, real_books) = prepare_input_books(S::adapter(), root.path());
         Self { files, real_books, ..Self::in_folder(sim, name, root) }

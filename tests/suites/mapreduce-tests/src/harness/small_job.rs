@@ -127,7 +127,6 @@ impl SmallJob {
         task_timeout: Timeout,
     ) -> Self {
         let (rig, files) = write_inputs(sim, name, texts);
-        skip_without_app(&rig, PAUSING_APP).await;
         let correct = rig.run_sequential_on_files(PAUSING_APP, &files).await;
         Self::start_coordinator(rig, &files, task_timeout, PAUSING_APP, correct).await
     }
@@ -157,9 +156,6 @@ impl SmallJob {
             Function::Map => "jobcount",
             Function::Reduce => "reducecount",
         };
-        if matches!(function, Function::Reduce) {
-            skip_without_app(&rig, app).await;
-        }
         Self::start_coordinator(rig, &files, Timeout::Usual, app, Vec::new()).await
     }
 
@@ -180,7 +176,6 @@ impl SmallJob {
 
     /// Like [`SmallJob::start`], for one file, in a folder in which a worker has run and exited.
     pub(crate) async fn start_after_one_worker(rig: JobHarness) -> Self {
-        skip_without_app(&rig, PAUSING_APP).await;
         let files = write_texts(&rig, &texts(1));
         let job =
             Self::start_coordinator(rig, &files, Timeout::Usual, PAUSING_APP, Vec::new()).await;
@@ -663,12 +658,3 @@ fn write_texts(rig: &JobHarness, texts: &[impl AsRef<str>]) -> Vec<String> {
     texts.iter().map(AsRef::as_ref).enumerate().map(write).collect()
 }
 
-/// Skips the test if the programs lack an application, as those from an old handout do.
-async fn skip_without_app(rig: &JobHarness, app: &str) {
-    let mut trial = rig.start(SEQUENTIAL, &[app, &rig.write_input("no-words", "0")]);
-    if !trial.wait_for_exit().await.success() {
-        let place = "which is in `src/given/apps`";
-        rig.sim.skip(format!("these programs lack the application `{app}`, {place}"));
-    }
-    rig.remove_outputs();
-}
