@@ -4,11 +4,10 @@ use std::{io, slice, sync::Arc, time::Duration};
 
 use labrpc::{End, Server, tcp::Wire};
 use raft::{Persister, Raft, ServerId, Term};
-use redis_front_end::{ClientOptions, Dispatcher, ShutdownLock};
+use redis_front_end::{Batch, ClientOptions, Dispatcher, Group, SLOTS, ShutdownLock, Store};
 
 use super::{
     founding::{FoundedPart, TIME_TO_FIND_GROUP},
-    redis::{SLOTS, SlotOwner, Store, StoreAdapter},
     settings::DEFAULT_WRITE_TIMEOUT_MS,
     status::{Members, StatusReporter},
 };
@@ -45,29 +44,27 @@ impl KvStore {
 impl Store for KvStore {
     type Clerk = KvClerk;
 
-    const ASKS_HERE_FIRST: bool = true;
-    /// The keys are not sharded, because in Lab 3 one group owns every slot.
-    const IS_DIVIDED: bool = false;
+    const TRIES_LOCAL_FIRST: bool = true;
 
     /// Creates a clerk that tries this server first, and then the servers of the group.
     fn clerk(&self) -> KvClerk {
         KvClerk::new(&[slice::from_ref(&self.local), &self.group].concat())
     }
 
-    async fn submit(clerk: &mut KvClerk, command: Command) -> String {
-        clerk.submit_any_size(command).await
+    async fn submit(clerk: &mut KvClerk, batch: Batch) -> String {
+        clerk.submit_any_size(Command::Steps(batch.into())).await
     }
 
     async fn submit_in_turn(
         clerk: &mut KvClerk,
-        command: Command,
+        batch: Batch,
         turn: impl Future<Output = ()> + Send,
     ) -> String {
-        clerk.submit_in_turn(command, turn).await
+        clerk.submit_in_turn(Command::Steps(batch.into()), turn).await
     }
 
     /// Returns the current term if this server is the leader. Its group owns every slot.
-    fn keeps(&self, _: u16) -> Option<Term> {
+    fn leader_term(&self, _: u16) -> Option<Term> {
         let (term, is_leader) = self.raft.get_state();
         is_leader.then_some(term)
     }
@@ -78,18 +75,16 @@ impl Store for KvStore {
     }
 
     /// Returns the only group, which owns every slot.
-    async fn parts(&self) -> Vec<SlotOwner> {
+    async fn groups(&self) -> Vec<Group> {
         let group = self.group.iter().enumerate().map(|(id, end)| (id.to_string(), end.clone()));
-        vec![SlotOwner {
-            slots: vec![0..=SLOTS - 1],
-            servers: self.members.ask(group.collect()).await,
-        }]
+        let servers = self.members.ask(group.collect()).await.into_iter().map(Into::into).collect();
+        vec![Group { slots: vec![0..=SLOTS - 1], servers }]
     }
 }
 
 /// The Redis front end of a server, for clients in the same process. Clones are handles to the same
 /// front end.
-pub struct KvFrontEnd<S: Store = KvStore>(Arc<Dispatcher<StoreAdapter<S>>>);
+pub struct KvFrontEnd<S: Store = KvStore>(Arc<Dispatcher<S>>);
 
 impl<S: Store> Clone for KvFrontEnd<S> {
     fn clone(&self) -> Self {
@@ -114,7 +109,8 @@ impl<S: Store> KvFrontEnd<S> {
             write_timeout: Duration::from_millis(DEFAULT_WRITE_TIMEOUT_MS),
         };
         KvFrontEnd(Arc::new(Dispatcher::new(
-            StoreAdapter { store, reporter },
+            store,
+            reporter,
             client_options,
             ShutdownLock::default(),
         )))
@@ -142,7 +138,7 @@ mod tests {
 
     use super::*;
 
-    /// `Store::keeps` must return a term only on a leader, because only a leader may append
+    /// `Store::leader_term` must return a term only on a leader, because only a leader may append
     /// pipelined commands concurrently. A server that is alone in its group becomes the leader, but
     /// a server that cannot reach its two peers does not.
     #[tokio::test(start_paused = true)]
@@ -153,7 +149,7 @@ mod tests {
             let raft = Raft::make(peers, 0, Persister::new(), apply_channel().0);
             let store = KvStore::new(raft.clone(), &Arc::default(), Vec::new());
             tokio::time::sleep(Duration::from_secs(5)).await;
-            assert_eq!(store.keeps(0), leads.then(|| raft.get_state().0), "one of {servers}");
+            assert_eq!(store.leader_term(0), leads.then(|| raft.get_state().0), "one of {servers}");
             raft.kill();
         }
     }

@@ -45,7 +45,7 @@ pub use self::{
     process::{CONTROLLER, ServerProcess},
 };
 pub use kv_store::{KvFrontEnd, KvStore};
-pub use redis::{SLOTS, SlotOwner, Store, slot};
+pub use redis_front_end::{Store, slot};
 pub use settings::{CLUSTER, Settings, address, paths};
 pub use steps::Steps;
 

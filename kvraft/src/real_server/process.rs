@@ -8,7 +8,9 @@ use labrpc::{
     tcp::{Listener, Party, Tls},
 };
 use raft::{Persister, Raft, ServerId};
-use redis_front_end::{ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock, TOO_MANY_CLIENTS};
+use redis_front_end::{
+    ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock, Store, TOO_MANY_CLIENTS,
+};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::{
@@ -17,7 +19,6 @@ use super::{
     log, metrics,
     one_group::{self, OneGroup},
     port::{self, BoundPort},
-    redis::{Store, StoreAdapter},
     settings::FollowerMode,
     status::StatusReporter,
 };
@@ -175,7 +176,8 @@ impl ServerProcess {
         if let Some(port) = self.redis.take() {
             tracing::info!("listening for Redis clients at {}", port.address()?);
             let dispatcher = Arc::new(Dispatcher::new(
-                StoreAdapter { store, reporter },
+                store,
+                reporter,
                 self.client_options,
                 self.shutdown_lock.clone(),
             ));

@@ -77,7 +77,6 @@ pub struct StatusReporter {
     pub(super) redis: Option<String>,
 }
 
-
 impl StatusReporter {
     /// Returns the server's current status.
     ///

@@ -24,13 +24,11 @@ use std::{
 use kvraft::{
     KvClerk,
     kv::Command,
-    real_server::{
-        SLOTS, SlotOwner, Steps, Store, founding::FoundedPart, one_group::OneGroup, slot,
-        status::Members,
-    },
+    real_server::{Steps, founding::FoundedPart, one_group::OneGroup, status::Members},
 };
 use labrpc::{End, tcp::Party};
 use raft::Term;
+use redis_front_end::{Batch, Group, SLOTS, Store, slot};
 use shardctrler::{Config, ConfigNum, N_SHARDS};
 
 pub use chunks::{
@@ -233,29 +231,29 @@ impl ShardStore {
 impl Store for ShardStore {
     type Clerk = Clerk;
 
-    const ASKS_HERE_FIRST: bool = false;
+    const TRIES_LOCAL_FIRST: bool = false;
+    const IS_SHARDED: bool = true;
 
     fn clerk(&self) -> Clerk {
         Clerk::new(&self.controller, self.directory.make_end())
     }
 
-    async fn submit(clerk: &mut Clerk, command: Command) -> String {
-        clerk.submit(command).await
+    async fn submit(clerk: &mut Clerk, batch: Batch) -> String {
+        clerk.submit(Command::Steps(batch.into())).await
     }
 
-    /// Converts a client's key, which belongs to `slot`, to the key that the service stores.
-    fn key(&self, key: String, slot: u16) -> String {
+    fn stored_key(&self, key: String, slot: u16) -> String {
         stored_key(&key, slot)
     }
 
     /// Converts a stored key back to the client's key, by removing the digit that selects the
     /// shard.
-    fn called(kept: &str) -> &str {
-        kept.get(1..).unwrap_or_default()
+    fn client_key(stored: &str) -> &str {
+        stored.get(1..).unwrap_or_default()
     }
 
     /// Returns, for each shard, the prefix of its stored keys if this group owns it.
-    fn places(&self) -> Vec<Option<String>> {
+    fn shard_key_prefixes(&self) -> Vec<Option<String>> {
         let shards = self.config().shards;
         let is_ours = |shard: usize| shards[shard] == self.server.shared.gid;
         (0..N_SHARDS)
@@ -263,13 +261,11 @@ impl Store for ShardStore {
             .collect()
     }
 
-    /// Returns the shard that contains a Redis slot.
-    fn part(slot: u16) -> usize {
+    fn shard(slot: u16) -> usize {
         shard_of_slot(slot)
     }
 
-    /// Returns the current term if this server is the leader of the group that owns `slot`.
-    fn keeps(&self, slot: u16) -> Option<Term> {
+    fn leader_term(&self, slot: u16) -> Option<Term> {
         let (term, is_leader) = self.server.raft().get_state();
         let is_ours = || {
             self.server.rsm().inspect(|group| {
@@ -296,18 +292,17 @@ impl Store for ShardStore {
         self.router.as_ref()?.refusal(gid, &addresses).await
     }
 
-    /// Returns all groups, with their slots and servers.
-    async fn parts(&self) -> Vec<SlotOwner> {
+    async fn groups(&self) -> Vec<Group> {
         let config = self.config();
-        let mut parts = Vec::new();
+        let mut groups = Vec::new();
         for (gid, servers) in &config.groups {
             let group = servers.iter().map(|server| (server.clone(), self.directory.end(server)));
             let shards = (0..N_SHARDS).filter(|&shard| config.shards[shard] == *gid);
-            let (slots, servers) =
-                (shards.map(slots_of_shard).collect(), self.members.ask(group.collect()).await);
-            parts.push(SlotOwner { slots, servers });
+            let servers = self.members.ask(group.collect()).await.into_iter().map(Into::into);
+            let slots = shards.map(slots_of_shard).collect();
+            groups.push(Group { slots, servers: servers.collect() });
         }
-        parts
+        groups
     }
 }
 
@@ -357,7 +352,7 @@ mod tests {
         let store = ShardStore::new(group.server().clone(), directory, Vec::new());
         for (num, gid, keeps) in [(1, OWN, true), (2, OTHER, false)] {
             reconfigure(&group, num, gid).await.expect("the server is the leader");
-            assert_eq!(store.keeps(0).is_some(), keeps, "configuration {num}");
+            assert_eq!(store.leader_term(0).is_some(), keeps, "configuration {num}");
         }
         group.server().kill();
     }

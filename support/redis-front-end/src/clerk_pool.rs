@@ -166,7 +166,7 @@ mod tests {
     use tokio::sync::Notify;
 
     use super::*;
-    use crate::{Group, NodeStatus, Term};
+    use crate::{Group, Term};
 
     /// A store whose clerks reply with their own number. A batch for the key `wait` blocks until
     /// the test releases it.
@@ -210,10 +210,6 @@ mod tests {
 
         async fn groups(&self) -> Vec<Group> {
             Vec::new()
-        }
-
-        async fn status(&self) -> NodeStatus {
-            NodeStatus::default()
         }
     }
 

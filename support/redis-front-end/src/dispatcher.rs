@@ -17,7 +17,7 @@ use bytes::Bytes;
 use tokio::{sync::RwLock, time::Instant};
 
 use crate::{
-    Batch, Frame, Step, Store, Term,
+    Batch, Frame, LocalServer, Step, Store, Term,
     clerk_pool::{ClerkPool, NOT_EXECUTED_ERROR},
     client::{Client, CommandAction, QueuedCommand},
     cluster,
@@ -50,6 +50,7 @@ pub type ShutdownLock = Arc<RwLock<()>>;
 /// Executes the commands of all Redis clients of one server.
 pub struct Dispatcher<S: Store> {
     pub(crate) store: S,
+    pub(crate) local: Box<dyn LocalServer>,
     pub(crate) options: ClientOptions,
     pub(crate) clerks: Arc<ClerkPool<S::Clerk>>,
     pub(crate) shutdown_lock: ShutdownLock,
@@ -91,9 +92,21 @@ pub(crate) enum Reply<'a> {
 
 impl<S: Store> Dispatcher<S> {
     /// Creates the dispatcher of a server.
-    pub fn new(store: S, options: ClientOptions, shutdown_lock: ShutdownLock) -> Self {
+    pub fn new(
+        store: S,
+        local: impl LocalServer,
+        options: ClientOptions,
+        shutdown_lock: ShutdownLock,
+    ) -> Self {
         let (clerks, recently_written) = (Arc::default(), AtomicUsize::new(0));
-        Dispatcher { store, options, clerks, shutdown_lock, recently_written }
+        Dispatcher {
+            store,
+            local: Box::new(local),
+            options,
+            clerks,
+            shutdown_lock,
+            recently_written,
+        }
     }
 
     /// Returns the deadline of a read that arrived at `since`.
@@ -114,7 +127,7 @@ impl<S: Store> Dispatcher<S> {
     /// Counts a write of `new_bytes`, and returns whether the store may lack the room for it.
     pub(crate) fn seems_full_after(&self, new_bytes: usize) -> bool {
         let written = self.recently_written.fetch_add(new_bytes, Ordering::Relaxed) + new_bytes;
-        new_bytes > 0 && !self.store.has_room(written)
+        new_bytes > 0 && !self.local.has_room(written)
     }
 
     /// Parses a command that arrived at `since`, and returns its slots and its reply.

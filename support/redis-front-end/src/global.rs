@@ -43,7 +43,7 @@ impl<S: Store> Dispatcher<S> {
     /// Answers `INFO` with the requested sections. A server that forwards commands to the leader
     /// accepts writes, so it calls itself a master.
     async fn info_reply(&self, wanted: &[String]) -> Frame {
-        let status = self.store.status().await;
+        let status = self.local.status().await;
         let role = if status.is_leader() || !self.options.redirect { "master" } else { "slave" };
         let sections = [
             ("Server", format!("redis_version:{REDIS_VERSION}\r\nserver_name:{}\r\n", status.name)),
@@ -81,8 +81,8 @@ impl<S: Store> Dispatcher<S> {
             || cluster::groups_with_leaders(&self.store, |group| !group.slots.is_empty(), deadline);
         match subcommand {
             "info" => cluster::cluster_info_reply(&self.store.groups().await),
-            "myid" => Frame::bulk(self.store.status().await.name),
-            "nodes" => cluster::cluster_nodes_reply(&groups().await, &self.store.status().await),
+            "myid" => Frame::bulk(self.local.status().await.name),
+            "nodes" => cluster::cluster_nodes_reply(&groups().await, &self.local.status().await),
             "shards" => cluster::cluster_shards_reply(&groups().await),
             "slots" => cluster::cluster_slots_reply(&groups().await),
             _ => Frame::Error(
@@ -126,7 +126,7 @@ impl<S: Store> Dispatcher<S> {
         deadline: Instant,
     ) -> Option<bool> {
         let written = self.recently_written.swap(new_bytes, Ordering::Relaxed);
-        let Some(limit) = self.store.size_limit() else { return Some(false) };
+        let Some(limit) = self.local.size_limit() else { return Some(false) };
         if !self
             .store
             .shard_key_prefixes()
@@ -222,7 +222,7 @@ mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;
-    use crate::{ClientOptions, Group, NodeStatus, Term};
+    use crate::{ClientOptions, Group, NodeStatus, Term, store::FixedServer};
 
     /// A store with four shards of 10 bytes each. Another group owns the second shard, and a scan
     /// of the first takes two steps.
@@ -230,8 +230,6 @@ mod tests {
     struct ShardedStore {
         received: Arc<Mutex<Vec<(String, Step)>>>,
         is_silent: bool,
-        is_leader: bool,
-        size_limit: usize,
     }
 
     impl Store for ShardedStore {
@@ -280,25 +278,17 @@ mod tests {
         async fn groups(&self) -> Vec<Group> {
             Vec::new()
         }
-
-        async fn status(&self) -> NodeStatus {
-            NodeStatus::for_test("me", if self.is_leader { "leader" } else { "follower" }, "")
-        }
-
-        fn size_limit(&self) -> Option<usize> {
-            Some(self.size_limit)
-        }
-
-        fn has_room(&self, bytes: usize) -> bool {
-            bytes <= self.size_limit
-        }
     }
 
     fn dispatcher(bytes_max: usize) -> Dispatcher<ShardedStore> {
         let options =
             ClientOptions { redirect: false, write_timeout: std::time::Duration::from_secs(1) };
         Dispatcher::new(
-            ShardedStore { size_limit: bytes_max, ..ShardedStore::default() },
+            ShardedStore::default(),
+            FixedServer {
+                status: NodeStatus::for_test("me", "follower", ""),
+                size_limit: Some(bytes_max),
+            },
             options,
             Arc::default(),
         )
@@ -355,7 +345,8 @@ mod tests {
         for role in ["slave", "master"] {
             let answer = info(&dispatcher, "replication").await;
             assert!(answer.starts_with(&format!("# Replication\r\nrole:{role}\r\n")), "{answer}");
-            dispatcher.store.is_leader = true;
+            let status = NodeStatus::for_test("me", "leader", "");
+            dispatcher.local = Box::new(FixedServer { status, size_limit: None });
         }
     }
 

@@ -48,7 +48,7 @@ pub use command::{Command, GlobalCommand, ReplyFormat, parse};
 pub use dispatcher::{ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock};
 pub use frame::{ErrorReply, Frame};
 pub use step::{Batch, Condition, Step};
-pub use store::{Group, NodeStatus, Store, Term};
+pub use store::{Group, LocalServer, NodeStatus, Store, Term};
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
     task::block_in_place,

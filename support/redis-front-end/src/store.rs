@@ -1,6 +1,6 @@
 //! The interface between the front end and a replicated key/value service.
 
-use std::ops::RangeInclusive;
+use std::{ops::RangeInclusive, pin::Pin};
 
 use crate::Batch;
 
@@ -9,7 +9,7 @@ pub type Term = u64;
 
 /// One server of a replicated key/value service, which can also reach the other servers.
 ///
-/// The defaults of the provided methods suit a service with a single shard and no size limit.
+/// The defaults of the provided methods suit a service with a single shard.
 pub trait Store: Send + Sync + 'static {
     /// A client of the whole service, which executes one batch at a time.
     type Clerk: Send + 'static;
@@ -75,18 +75,40 @@ pub trait Store: Send + Sync + 'static {
 
     /// Returns all groups, with their slots and servers.
     fn groups(&self) -> impl Future<Output = Vec<Group>> + Send;
+}
 
+/// The state of the server in which the front end runs, whichever service it belongs to.
+pub trait LocalServer: Send + Sync + 'static {
     /// Returns the status of this server.
-    fn status(&self) -> impl Future<Output = NodeStatus> + Send;
+    fn status(&self) -> Pin<Box<dyn Future<Output = NodeStatus> + Send + '_>>;
 
     /// Returns the limit on the total size of this group's keys and values, in bytes.
-    fn size_limit(&self) -> Option<usize> {
-        None
-    }
+    fn size_limit(&self) -> Option<usize>;
 
     /// Returns whether `bytes` more would fit, according to this server's possibly stale state.
-    fn has_room(&self, _bytes: usize) -> bool {
-        true
+    fn has_room(&self, bytes: usize) -> bool;
+}
+
+/// A server whose state never changes.
+#[cfg(test)]
+#[derive(Default)]
+pub(crate) struct FixedServer {
+    pub(crate) status: NodeStatus,
+    pub(crate) size_limit: Option<usize>,
+}
+
+#[cfg(test)]
+impl LocalServer for FixedServer {
+    fn status(&self) -> Pin<Box<dyn Future<Output = NodeStatus> + Send + '_>> {
+        Box::pin(async { self.status.clone() })
+    }
+
+    fn size_limit(&self) -> Option<usize> {
+        self.size_limit
+    }
+
+    fn has_room(&self, bytes: usize) -> bool {
+        self.size_limit.is_none_or(|limit| bytes <= limit)
     }
 }
 

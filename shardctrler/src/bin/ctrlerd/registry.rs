@@ -38,6 +38,7 @@ pub(crate) enum Command {
     Query {
         num: ConfigNum,
     },
+    /// Only stored logs contain this command. New ones have `Admit`.
     Register {
         gid: Gid,
         id: u64,

@@ -5,9 +5,7 @@ use std::sync::Arc;
 use kvraft::{
     Server,
     clerk::Identity,
-    real_server::registration::{
-        Application, ControllerView, RegistryService,
-    },
+    real_server::registration::{Application, ControllerView, RegistryService},
     service::{Reply, ServiceEnd},
     session::Request,
 };
@@ -20,12 +18,11 @@ use crate::registry::{Command, ControllerWithGroupIds};
 /// Returns the services for clerks, groups, `kvctl` and Raft.
 pub(crate) fn all(server: &Server<ControllerWithGroupIds>) -> labrpc::Server {
     let handler = Handler { server: server.clone(), process: rand::random() };
-    labrpc::Server::new()
-        .with(clerk_service(server))
-        .with(server.raft().service())
-        .with(Service::new("RegistryService", move |context, request| {
+    labrpc::Server::new().with(clerk_service(server)).with(server.raft().service()).with(
+        Service::new("RegistryService", move |context, request| {
             RegistryService::serve(handler.clone()).serve(context, request)
-        }))
+        }),
+    )
 }
 
 /// Returns the lab's service for clerks, except that a Join is logged as [`Command::JoinNew`].

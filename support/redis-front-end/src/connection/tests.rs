@@ -10,7 +10,7 @@ use tokio::{
 };
 
 use super::*;
-use crate::{Batch, ClientOptions, Group, NodeStatus, ShutdownLock, Term};
+use crate::{Batch, ClientOptions, Group, NodeStatus, ShutdownLock, Term, store::FixedServer};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The time limit for a write in these tests.
@@ -77,18 +77,6 @@ impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
     async fn groups(&self) -> Vec<Group> {
         self.groups.lock().expect("not poisoned").pop_front().unwrap_or_default()
     }
-
-    async fn status(&self) -> NodeStatus {
-        NodeStatus::default()
-    }
-
-    fn size_limit(&self) -> Option<usize> {
-        self.size_limit
-    }
-
-    fn has_room(&self, bytes: usize) -> bool {
-        self.size_limit.is_none_or(|limit| bytes <= limit)
-    }
 }
 
 fn dispatcher<const SHARDED: bool>(
@@ -102,7 +90,8 @@ fn dispatcher_with_redirect_option<const SHARDED: bool>(
     redirect: bool,
 ) -> Arc<Dispatcher<SlowStore<SHARDED>>> {
     let options = ClientOptions { redirect, write_timeout: WRITE_TIMEOUT };
-    Arc::new(Dispatcher::new(store, options, ShutdownLock::default()))
+    let local = FixedServer { size_limit: store.size_limit, ..FixedServer::default() };
+    Arc::new(Dispatcher::new(store, local, options, ShutdownLock::default()))
 }
 
 /// Sends the commands in one pipeline, and returns the lines of the replies.

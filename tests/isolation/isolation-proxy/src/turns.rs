@@ -18,7 +18,7 @@ use raft_storage::{
     persister::{Change, Persister},
 };
 use run_protocol::FailureKind;
-use simulator::processes::{self, Value};
+use simulator::processes::{self, EventFieldValue};
 use tokio::{
     sync::{Notify, oneshot, watch},
     time::Instant,
@@ -288,11 +288,11 @@ impl SharedProcessState {
             let value = match cell {
                 // The field `life` numbers the starts of servers. A process can count only its own
                 // start, but the checks need a number that is unique in the test.
-                Cell::Number(_) if name == "life" => Value::Number(self.incarnation),
-                Cell::Number(number) => Value::Number(number),
-                Cell::Signed(number) => Value::Signed(number),
-                Cell::Flag(flag) => Value::Flag(flag),
-                Cell::Text(text) => Value::Text(text),
+                Cell::Number(_) if name == "life" => EventFieldValue::Number(self.incarnation),
+                Cell::Number(number) => EventFieldValue::Number(number),
+                Cell::Signed(number) => EventFieldValue::Signed(number),
+                Cell::Flag(flag) => EventFieldValue::Flag(flag),
+                Cell::Text(text) => EventFieldValue::Text(text),
             };
             Some((name, value))
         });

@@ -59,10 +59,6 @@ impl Store for OneGroup {
     async fn groups(&self) -> Vec<Group> {
         Vec::new()
     }
-
-    async fn status(&self) -> NodeStatus {
-        NodeStatus::default()
-    }
 }
 
 /// Sends a pipeline to a follower and to the leader, which must behave alike. Returns the first word
@@ -72,7 +68,12 @@ async fn run(commands: &[&str]) -> (String, Vec<String>) {
     for term in [None, Some(1)] {
         let store = OneGroup { term, ..OneGroup::default() };
         let options = ClientOptions { redirect: false, write_timeout: WRITE_TIMEOUT };
-        let dispatcher = Dispatcher::new(store.clone(), options, ShutdownLock::default());
+        let dispatcher = Dispatcher::new(
+            store.clone(),
+            FixedServer::default(),
+            options,
+            ShutdownLock::default(),
+        );
         let lines = pipeline_replies_from(Arc::new(dispatcher), commands).await;
         let words = lines.iter().filter_map(|line| line.split(' ').next());
         let words: Vec<&str> = words.filter(|word| !word.starts_with('$')).collect();

@@ -15,7 +15,7 @@ use super::{
     process::Process,
     test_folder::{TestFolder, read_text},
 };
-use crate::interface::{SEQUENTIAL, SOCKET};
+use crate::interface::SOCKET;
 
 /// The time after which the lab reassigns a task.
 pub(crate) const TASK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -657,4 +657,3 @@ fn write_texts(rig: &JobHarness, texts: &[impl AsRef<str>]) -> Vec<String> {
     let write = |(number, text): (usize, &str)| rig.write_input(&format!("input-{number}"), text);
     texts.iter().map(AsRef::as_ref).enumerate().map(write).collect()
 }
-
