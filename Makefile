@@ -21,8 +21,8 @@ TARGETS := help $(sort $(foreach verb,test soak watch,$(addprefix $(verb)-,$(LAB
 	doctor figure2 wc cluster hand-in next progress reuse \
 	hint logs view why shrink debug debug-build play scenario \
 	handout update grade grade-all statistics zoo \
-	test test-all test-3-extra test-4-extra test-cluster test-disk test-fixtures test-tools \
-	check-workspace check-grade check-zoo check-disks check-explore check-handout check-compat \
+	test test-all test-cluster test-disk test-fixtures test-tools \
+	check-workspace check-grade check-zoo check-disks check-explore check-handout \
 	check-rule verify fix lint-others docs torture bench bench-build bench-cluster bench-peers bench-engines
 
 TYPED := $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name)))

@@ -24,7 +24,7 @@ jobs:
           - { name: slow-handouts, checks: slow check-handout }
           - { name: slow-solutions, checks: slow test-fixtures }
           - { name: slow-faults, checks: slow check-disks check-zoo check-explore }
-          - { name: slow-platforms, checks: slow new-user apple check-compat }
+          - { name: slow-platforms, checks: slow new-user apple }
     env:
       # Ubuntu does not let the runner's chromium start its sandbox.
       CHROMIUM: google-chrome
@@ -36,7 +36,6 @@ jobs:
         if: matrix.name != 'new-user'
         with:
           path: |
-            ~/.cache/cargo-semver-checks-*
             ~/.cargo/registry
             target
           key: ${{ matrix.name }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}

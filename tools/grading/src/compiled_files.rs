@@ -16,9 +16,8 @@ use handout::Lab;
 use itertools::Itertools;
 use serde_json::{Value, json};
 
-/// The paths in a lab's folder that its code may use besides the submitted files. Older handouts
-/// had the provided code in `given` and `server`.
-const OWN_PATHS_OF_LAB: [&str; 4] = ["src", "given", "server", "README.md"];
+/// The paths in a lab's folder that its code may use besides the submitted files.
+const OWN_PATHS_OF_LAB: [&str; 2] = ["src", "README.md"];
 /// The large folders in Cargo's build directory that contain none of the compiler's dep-info files.
 const SKIPPED_FOLDERS: [&str; 2] = ["incremental", ".fingerprint"];
 /// The text that replaces an error which may quote a file outside the submission.

@@ -7,31 +7,12 @@ use std::{
 
 use handout::{HandoutScope, Lab, remove_examples, white_box};
 use toml_edit::{DocumentMut, Item, Table, value};
-use xtask::old_layouts;
 
 use crate::{
     scratch::{parse_toml_file, workspace_members},
     student_files::{StudentFileRules, source_folder},
     submission::Files,
 };
-
-/// The modules of `mapreduce` that an older handout had in the folder `server`, outside the files
-/// that students submit.
-const OLD_MAPREDUCE_SERVER_MODULES: [&str; 13] = [
-    "checkpoint",
-    "command",
-    "contents",
-    "descriptors",
-    "greeting",
-    "input",
-    "job",
-    "ownership",
-    "progress",
-    "sequential",
-    "signals",
-    "transport",
-    "workplace",
-];
 
 /// Returns the folders of crates that contain no solution. They are never hidden, because Cargo would
 /// compile them again whenever another lab is graded.
@@ -62,15 +43,10 @@ pub(super) fn overlay(
         rules.crates.add_to(&mut manifest);
         files.insert(path, forbid_unsafe_code(manifest).into_bytes());
         if !lab.course_table_entry().known_to.is_empty()
-            && !is_from_guided_handout(lab, &files, pristine, rules)?
+            && !is_from_guided_handout(lab, &files, pristine)?
         {
             white_box::disable(&mut files, lab);
             with_own_design.push(lab);
-        }
-        match lab {
-            Lab::MAPREDUCE => add_old_mapreduce_paths(&mut files, pristine),
-            Lab::RAFT => add_old_raft_paths(&mut files, submitted),
-            _ => {}
         }
     }
     let visible = with_earlier_labs(labs);
@@ -92,44 +68,9 @@ fn with_earlier_labs(labs: &[Lab]) -> Vec<Lab> {
 
 /// Returns whether a solution has all source files of a guided handout. If so, it was written by
 /// filling in the reference's functions, and white-box tests may use its internals.
-fn is_from_guided_handout(
-    lab: Lab,
-    files: &Files,
-    pristine: &Files,
-    rules: &StudentFileRules,
-) -> io::Result<bool> {
+fn is_from_guided_handout(lab: Lab, files: &Files, pristine: &Files) -> io::Result<bool> {
     let has_all = |sources: Vec<PathBuf>| sources.iter().all(|path| files.contains_key(path));
-    if rules.older_guided_handouts(lab).any(has_all) {
-        return Ok(true);
-    }
     white_box::guided_handout_source_files(pristine, lab).map(has_all).map_err(io::Error::other)
-}
-
-/// Copies our modules to the folders `given` and `server`, where a MapReduce from an older handout
-/// expects them.
-fn add_old_mapreduce_paths(files: &mut Files, pristine: &Files) {
-    let folder = Path::new(Lab::MAPREDUCE.folder());
-    for (path, bytes) in pristine {
-        let Ok(name) = path.strip_prefix(source_folder(Lab::MAPREDUCE)) else { continue };
-        let name = name.strip_prefix("real_jobs").unwrap_or(name);
-        if name.starts_with("given") {
-            files.insert(folder.join(name), bytes.clone());
-        } else if OLD_MAPREDUCE_SERVER_MODULES
-            .iter()
-            .any(|module| name.with_extension("") == Path::new(module))
-        {
-            files.insert(folder.join("server").join(name), bytes.clone());
-        }
-    }
-}
-
-/// Adds the provided modules at the paths where a Raft from an older handout expects them.
-fn add_old_raft_paths(files: &mut Files, submitted: &Files) {
-    let sources = source_files_of_lab(submitted, Lab::RAFT).map(|(_, bytes)| &**bytes);
-    let in_src = old_layouts::is_from_oldest_handout(sources);
-    for (name, text) in old_layouts::storage_re_export_files(in_src) {
-        files.insert(Path::new(Lab::RAFT.folder()).join(name), text.into());
-    }
 }
 
 /// Empties the source files of the labs, suites and tools that the handouts of these labs do not
@@ -232,10 +173,8 @@ mod tests {
     fn submitted_applications_of_lab_1_are_replaced_by_the_provided_ones() {
         let workspace = workspace_root_and_files();
         let built = overlay_of_handout(&workspace, HandoutScope::blank(Lab::MAPREDUCE));
-        let ours = &workspace.1[Path::new("mapreduce/src/given/apps/timing.rs")];
-        for path in ["mapreduce/src/given/apps/timing.rs", "mapreduce/given/apps/timing.rs"] {
-            assert_eq!(&built[Path::new(path)], ours, "{path}");
-        }
+        let path = Path::new("mapreduce/src/given/apps/timing.rs");
+        assert_eq!(built[path], workspace.1[path]);
     }
 
     #[test]

@@ -102,11 +102,6 @@ pub(super) fn copied_solution_note(
         let given: HashSet<u64> = line_hashes(&given, "").collect();
         own.retain(|line| !given.contains(line));
     }
-    // Earlier handouts had more of our unit tests than today's.
-    let unit_tests = pristine.iter().filter(|(path, _)| path.ends_with("tests.rs"));
-    let unit_tests = unit_tests.map(|(path, bytes)| (path.clone(), bytes.clone())).collect();
-    let given: HashSet<u64> = line_hashes(&unit_tests, lab.folder()).collect();
-    own.retain(|line| !given.contains(line));
     let common = |(_, solution): &(String, HashSet<u64>)| own.intersection(solution).count();
     let (name, common) =
         solutions.iter().map(|one| (&one.0, common(one))).max_by_key(|(_, common)| *common)?;
@@ -192,15 +187,5 @@ mod tests {
                 handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
             assert_eq!(output(of_lab(&files, "raft/src")), None, "{scope:?}");
         }
-    }
-
-    /// The guided Lab 1 of earlier releases also had the tests of backup tasks.
-    #[test]
-    fn unit_tests_from_an_earlier_handout_are_no_copy() {
-        let root = handout::find_workspace_root().expect("the tests run in the workspace");
-        let pristine = crate::scratch::read_original_files(&root).expect("it can be read");
-        let tests = Path::new("mapreduce/src/scheduler/tests.rs");
-        let files = Files::from([(tests.to_owned(), pristine[tests].clone())]);
-        assert_eq!(copied_solution_note(&files, Lab::MAPREDUCE, &pristine, &root), None);
     }
 }

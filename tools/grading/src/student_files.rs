@@ -1,9 +1,6 @@
 //! Defines which files students write, as set in `tools/grading/policy/student-files.toml`.
 
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use handout::{Files, Lab};
 use serde::Deserialize;
@@ -17,7 +14,6 @@ pub(super) struct StudentFileRules {
     /// The paths that the course provides. The tests rely on them, so submitted versions are ignored.
     #[serde(skip, default = "provided_paths")]
     given: Vec<PathBuf>,
-    earlier_guided: BTreeMap<String, Vec<Vec<PathBuf>>>,
     pub(super) limits: Limits,
     /// The further crates that the files may use. They come from the policy.
     #[serde(skip)]
@@ -68,13 +64,6 @@ impl StudentFileRules {
     /// Returns the file or folder provided by the course that `file` belongs to, if there is one.
     pub(super) fn enclosing_provided_path(&self, file: &Path) -> Option<&Path> {
         self.given.iter().map(PathBuf::as_path).find(|given| file.starts_with(given))
-    }
-
-    /// Returns the source files of each earlier version of the lab's guided handout that the
-    /// white-box tests support.
-    pub(super) fn older_guided_handouts(&self, lab: Lab) -> impl Iterator<Item = Vec<PathBuf>> {
-        let lists = self.earlier_guided.get(lab.solution_crate_name()).into_iter().flatten();
-        lists.map(move |names| names.iter().map(|name| source_folder(lab).join(name)).collect())
     }
 }
 

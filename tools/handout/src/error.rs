@@ -20,7 +20,7 @@ pub enum Error {
     #[error("{} is itself a handout; make handouts in the full repository", .0.display())]
     IsHandout(PathBuf),
     /// The folder to be updated is not a handout.
-    #[error("{} is not a handout, because it has no HANDOUT.md that names its lab", .0.display())]
+    #[error("{} is not a handout that can be updated, because {} is missing or does not record its kind; make a new handout, and copy your sources into it", .0.display(), crate::ORIGINAL_FILES_ARCHIVE)]
     NotAHandout(PathBuf),
     /// An option for one lab was given for a whole course.
     #[error(

@@ -57,13 +57,8 @@ pub(crate) fn name_tests_for_edition(files: &mut Files, edition: Edition) {
     *example = source.split_inclusive('\n').map(rename).collect::<String>().into();
 }
 
-/// Returns the names of the example modules.
-pub(crate) fn module_names() -> impl Iterator<Item = &'static str> {
-    EXAMPLES.into_iter().map(|(name, _)| name)
-}
-
 /// Returns the `lib.rs` of `my-tests` without the lines that mention these modules.
-pub(crate) fn without_modules(library: &[u8], removed: &[&str]) -> Vec<u8> {
+fn without_modules(library: &[u8], removed: &[&str]) -> Vec<u8> {
     let text = String::from_utf8_lossy(library);
     // Each example has one line that declares it, and one that adds its tests.
     let mut lines: Vec<&str> = Vec::new();

@@ -16,7 +16,7 @@ pub(crate) const PRUNED_TABLES: [&[&str]; 2] =
 
 /// The lints that functions without their bodies set off. Their group, `unused`, must stay on, because
 /// it also warns of real mistakes, such as a future that is never awaited.
-pub(crate) const LINTS_OF_GUIDED_LAB: [&str; 4] =
+const LINTS_OF_GUIDED_LAB: [&str; 4] =
     ["dead_code", "unused_imports", "unused_mut", "unused_variables"];
 /// The lints that an empty implementation sets off.
 const LINTS_OF_BLANK_LAB: [&str; 1] = ["dead_code"];
@@ -160,7 +160,7 @@ fn name_of(choice: &impl ValueEnum) -> Value {
 }
 
 /// Returns the scope of a handout, given its workspace's `Cargo.toml`. Returns `None` for the full
-/// repository, and for released handouts of one lab, which record at most the lab.
+/// repository.
 pub fn recorded_scope(manifest: &[u8]) -> Option<HandoutScope> {
     let scope = recorded_scope_with_full_guidance(manifest)?;
     match recorded_field(manifest, "guidance") {

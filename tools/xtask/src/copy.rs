@@ -21,12 +21,10 @@ use crate::{
     files::{self, FolderSynchronizer, OriginalPathByCopyPath},
     fingerprints::ChangedPackages,
     freshness::hash_of,
-    old_layouts,
 };
 
 const MANIFEST_FILE_NAME: &str = "Cargo.toml";
 const MAPREDUCE_CRATE_NAME: &str = "mapreduce";
-const RAFT_CRATE_NAME: &str = "raft";
 /// The folder from which the crate of a blank handout of Lab 1 is made. Handouts do not have it.
 const BLANK_MAPREDUCE_FOLDER: &str = "tools/handout/blank-solutions/mapreduce";
 /// Large folders that no build reads.
@@ -162,11 +160,9 @@ impl WorkspaceCopy {
                 }
             }
         }
-        let mut generated =
-            if replaced.contains(&RAFT_CRATE_NAME) { raft_re_exports(&files) } else { Vec::new() };
-        if replaced.contains(&"kvraft") {
-            generated.extend(emptied_kvraft_example(&files));
-        }
+        let generated = Vec::from_iter(
+            replaced.contains(&"kvraft").then(|| emptied_kvraft_example(&files)).flatten(),
+        );
         files.retain(|name, _| generated.iter().all(|(generated, _)| generated != name));
         Ok(Self { root: root.to_owned(), replaced, files, generated })
     }
@@ -248,8 +244,7 @@ impl WorkspaceCopy {
             replaced_labs.flat_map(|lab| lab.known_to).copied().filter_map(course::lab_of_crate);
         let manifest = if self.replaced.iter().any(|name| is_in(reference_solution_folder(name))) {
             let reference = fs::read_to_string(self.root.join(name)).unwrap_or_default();
-            let manifest = with_features_of(&reference, manifest);
-            if is_in(RAFT_CRATE_NAME) { with_raft_storage(manifest) } else { manifest }
+            with_features_of(&reference, manifest)
         } else if white_box_suites.any(|lab| is_in(lab.suite_folder)) {
             without_white_box_tests(manifest)
         } else {
@@ -308,22 +303,6 @@ fn provided_mapreduce_files(root: &Path) -> io::Result<OriginalPathByCopyPath> {
     Ok(files)
 }
 
-/// Returns the files that a Raft from an older handout needs in order to use today's storage.
-fn raft_re_exports(files: &OriginalPathByCopyPath) -> Vec<(PathBuf, String)> {
-    let src = Path::new(RAFT_CRATE_NAME).join("src");
-    let is_provided = |name: &Path| {
-        old_layouts::FILES_PROVIDED_IN_SRC
-            .iter()
-            .any(|provided| name.starts_with(src.join(provided)))
-    };
-    let own = files.iter().filter(|(name, _)| name.starts_with(&src) && !is_provided(name));
-    // A file that is gone was an editor's temporary file.
-    let sources: Vec<Vec<u8>> = own.filter_map(|(_, original)| fs::read(original).ok()).collect();
-    let in_src = old_layouts::is_from_oldest_handout(sources.iter().map(Vec::as_slice));
-    let re_exports = old_layouts::storage_re_export_files(in_src).into_iter();
-    re_exports.map(|(name, text)| (Path::new(RAFT_CRATE_NAME).join(name), text)).collect()
-}
-
 /// Returns a file without tests to take the place of the example that uses the generic server of
 /// the reference's `kvraft`. Returns `None` if that example has been removed or rewritten.
 fn emptied_kvraft_example(files: &OriginalPathByCopyPath) -> Option<(PathBuf, String)> {
@@ -331,14 +310,6 @@ fn emptied_kvraft_example(files: &OriginalPathByCopyPath) -> Option<(PathBuf, St
     let name = PathBuf::from("tests/suites/my-tests/src/lab_3b.rs");
     let example = fs::read_to_string(files.get(&name)?).ok()?;
     example.contains("kvraft::Server<").then(|| (name, EMPTY.to_owned()))
-}
-
-/// Adds the dependency on `raft-storage`, which the manifests of older handouts lack.
-fn with_raft_storage(manifest: String) -> String {
-    if manifest.lines().any(|line| line.contains("raft-storage") && !line.starts_with('#')) {
-        return manifest;
-    }
-    manifest + "\n[dependencies.raft-storage]\nworkspace = true\n"
 }
 
 /// Turns off the tests that rely on the reference's design in the manifest of a suite.

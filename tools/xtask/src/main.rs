@@ -35,10 +35,6 @@ fn run(request: &MakeInvocation) -> Result {
         "watch-PART" => lab::watch(request, part),
         "explore-PART" => lab::explore(request, part),
         "play-PART" => lab::play_part(request, part),
-        "test-3-extra" => lab::run_tests_with_default_pattern(request, "3", "Test.*Strict3[AB]"),
-        "test-4-extra" => {
-            lab::run_tests_with_default_pattern(request, "4", "Test.*(Strict|Scripted)4[AB]")
-        }
         "figure2" => lab::report_figure2_rules(request),
         "doctor" => lab::check_machine(request),
         "hint" => lab::show_hint(request),
@@ -69,7 +65,6 @@ fn run(request: &MakeInvocation) -> Result {
         "test-cluster" => real_servers::test_cluster(request),
         "test-disk" => real_servers::test_disk(request),
         "check-disks" => real_servers::check_disks(request),
-        "check-compat" => real_servers::check_compat(request),
         "bench-cluster" => real_servers::benchmark_against_etcd(request),
         "bench-peers" => real_servers::benchmark_against_openraft(request),
         "bench-engines" => real_servers::benchmark_storage_engines(request),

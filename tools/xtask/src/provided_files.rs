@@ -4,10 +4,7 @@ use std::path::{Path, PathBuf};
 
 use course::{Lab, MY_TESTS_FOLDER, shell::quote_path};
 
-use crate::{
-    old_layouts,
-    original_files::{HandoutVersions, ORIGINAL_FILES_ARCHIVE},
-};
+use crate::original_files::{HandoutVersions, ORIGINAL_FILES_ARCHIVE};
 
 /// The provided libraries that the labs use.
 const LIBRARY_SOURCES: [&str; 3] = ["labgob/src", "labrpc/src", "support/raft-storage/src"];
@@ -57,11 +54,8 @@ impl ProvidedChanges {
         for lab in course::LABS.iter().filter(is_used) {
             if labs.contains(&lab) {
                 changes.deleted_entry_points.extend(deleted_entry_points(handout, lab));
-                if !old_layouts::has_own_provided_code(&handout.root.join(lab.solution_folder), lab)
-                {
-                    libraries.extend(lab.provided_paths());
-                }
-            } else if !old_layouts::has_earlier_labs_of_first_release(handout.root) {
+                libraries.extend(lab.provided_paths());
+            } else {
                 libraries.push(Path::new(lab.solution_folder).join("src"));
             }
             let tests = lab.separate_tests_folder.map(PathBuf::from);

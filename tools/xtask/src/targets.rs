@@ -328,12 +328,6 @@ const MAINTAINER_TARGETS: &[Target] = &[
         .with_variables(TEST_TARGET_VARIABLES),
     Target::new("verify", "Check formatting, lints and documentation without changing anything"),
     Target::new("fix", "Apply the fixes of clippy and rustfmt"),
-    Target::new("test-3-extra", "Run the extra tests of Lab 3")
-        .with_required_path("kvraft")
-        .with_variables(TEST_TARGET_VARIABLES),
-    Target::new("test-4-extra", "Run the extra tests of Lab 4")
-        .with_required_path("shardctrler")
-        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("test-cluster", "Test the real servers and their storage, with half a minute of random faults per lab")
         .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[("TEST=clients", "only the tests whose names contain this text")]),
@@ -365,9 +359,6 @@ const MAINTAINER_TARGETS: &[Target] = &[
     Target::new("check-handout", "Build every handout, and check that its tests fail with a helpful message")
         .with_required_path(STAFF_TOOLS_FOLDER)
         .with_variables(&[("PARTS='2A blank-3'", "only these handouts")]),
-    Target::new("check-compat", "Compare the public interfaces with an earlier commit, using cargo-semver-checks")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER)
-        .with_variables(&[("BASE=commit", "the commit (default: the latest release)")]),
     Target::new("torture", "Kill and disconnect real servers, then check that all answers were linearizable")
         .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[

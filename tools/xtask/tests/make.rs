@@ -412,10 +412,9 @@ fn backups_and_broken_links_are_not_copied() {
         &format!("cd mine/src && {debris} && ln -s ../../src/main.rs linked.rs"),
     );
     assert!(!workspace.run_shell_command(0, "make test-2A RAFT=mine").contains("note:"));
-    // The driver adds `apply.rs` and `persister.rs`, which Rafts from older handouts need.
     assert_eq!(
         workspace.run_shell_command(0, "ls -A target/with-labs/mine/workspace/raft/src"),
-        "apply.rs\nlib.rs\nlinked.rs\npersister.rs\n"
+        "lib.rs\nlinked.rs\n"
     );
 }
 

@@ -29,7 +29,6 @@ use locate::{LooseSources, find_loose_sources, find_workspaces, labs_present_in}
 pub(super) use replaced::{ReplacedLab, blame_replaced_labs, explain_replaced_labs};
 use run_protocol::course::Edition;
 pub(super) use walk::read_regular_file as file_in;
-use xtask::old_layouts;
 
 use super::{
     student_files::{Limits, StudentFileRules, source_folder},
@@ -186,11 +185,6 @@ impl Submission {
             self.read_lab_sources(lab, student_files)?;
             self.notes
                 .extend(letter_case::correct_file_names(&mut self.files, &source_folder(lab)));
-            // In a clone of the release 1494174, the sources declare modules for real servers in
-            // such folders, which grading does not have.
-            if walk::is_folder(&self.root, &Path::new(lab.folder()).join("server")) {
-                real_servers::remove(&mut self.files, &source_folder(lab));
-            }
         }
         self.has_sources = true;
         self.replaced_labs = self.find_replaced_labs(&labs, student_files, pristine);
@@ -204,8 +198,7 @@ impl Submission {
             let (risks, note) =
                 dependencies::check(lab, &submitted, pristine, &student_files.crates);
             self.build_risks.extend(risks);
-            // An older manifest may list crates that ours no longer needs.
-            crates.extend(note.filter(|_| !self.is_from_older_handout()));
+            crates.extend(note);
         }
         let mut protected = self.ignored_change_notes(&labs, student_files, pristine, workspace);
         // A note about added crates replaces the less specific note that the manifest was edited.
@@ -346,25 +339,7 @@ impl Submission {
                 .map(|inner| folder.join(inner));
             self.files.insert(place.unwrap_or(path), bytes);
         }
-        if lab.first_lab_with_same_solution() == Lab::RAFT {
-            self.drop_old_provided_files(folder);
-        }
         Ok(())
-    }
-
-    /// Drops the storage and the apply channel from a Raft whose handout had them in `folder`. The
-    /// tests take their measurements through these files, so they must be ours.
-    fn drop_old_provided_files(&mut self, folder: &Path) {
-        let provided = old_layouts::FILES_PROVIDED_IN_SRC.map(|name| folder.join(name));
-        let is_provided = |path: &Path| provided.iter().any(|name| path.starts_with(name));
-        let own =
-            self.files.iter().filter(|(path, _)| path.starts_with(folder) && !is_provided(path));
-        if old_layouts::is_from_oldest_handout(own.map(|(_, bytes)| &**bytes)) {
-            let is_submitted =
-                |name: &&PathBuf| self.files.keys().any(|path| path.starts_with(name));
-            self.given.extend(provided.iter().filter(is_submitted).cloned());
-            self.files.retain(|path, _| !is_provided(path));
-        }
     }
 }
 

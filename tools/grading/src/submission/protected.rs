@@ -7,7 +7,7 @@ use handout::{Handout, HandoutScope, Lab};
 use itertools::Itertools;
 
 use super::{Files, ReplacedLab, Submission, labs_present_in, walk, without_real_servers};
-use crate::student_files::{StudentFileRules, source_folder};
+use crate::student_files::StudentFileRules;
 
 /// The maximum number of files that are named individually.
 const LISTED_FILES_MAX: usize = 20;
@@ -18,33 +18,10 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 const BUILD_FILES: [&str; 4] =
     [".cargo/config.toml", ".cargo/config", "rust-toolchain", "build.rs"];
 
-/// The note that replaces the notes about edited files if the submission comes from an older
-/// handout, whose original files we do not have.
-const OLDER_HANDOUT_NOTE: &str = "this submission comes from an older handout; its sources are built \
-                             with the current tests and manifests";
-
-/// Files and folders that only older handouts have.
-const OLDER_HANDOUT_PATHS: [&str; 6] = [
-    "tests/commands",
-    "tests/runner",
-    "mapreduce/given",
-    "mapreduce/src/apps",
-    "raft/given",
-    "labgob/src/guard.rs",
-];
-
 /// The file that Cargo itself may change in any build.
 const LOCK_FILE: &str = "Cargo.lock";
 
 impl Submission {
-    /// Returns whether the submission was written in a handout of an earlier version. Most of its
-    /// protected files then differ from ours, although the student has not edited them.
-    pub(super) fn is_from_older_handout(&self) -> bool {
-        let raft = source_folder(Lab::RAFT);
-        OLDER_HANDOUT_PATHS.iter().any(|path| self.root.join(path).symlink_metadata().is_ok())
-            || self.given.iter().any(|path| path.starts_with(&raft))
-    }
-
     /// Returns a note for each change by the student that grading ignores, such as an edit to a
     /// provided file.
     pub(super) fn ignored_change_notes(
@@ -54,11 +31,7 @@ impl Submission {
         pristine: &Files,
         workspace: &Path,
     ) -> Vec<String> {
-        let mut notes = if self.is_from_older_handout() {
-            vec![OLDER_HANDOUT_NOTE.to_owned()]
-        } else {
-            self.edited_file_notes(rules, pristine, workspace)
-        };
+        let mut notes = self.edited_file_notes(rules, pristine, workspace);
         if self.course_labs.is_none() {
             let changed = self.changed_ungraded_labs(labs, rules, pristine);
             notes.extend(
@@ -102,7 +75,7 @@ impl Submission {
             .map(|(path, _)| path.as_path())
             .collect();
         // A handout differs from the workspace that it was made from, and those differences are not
-        // edits. A released handout of one lab does not record its kind, so all kinds are tried.
+        // edits. If the submission does not record its kind, all kinds are tried.
         let manifest = walk::read_regular_file(&self.root, "Cargo.toml".as_ref(), FILE_BYTES_MAX);
         let recorded = || handout::recorded_scope(manifest.as_deref()?);
         let scopes = |lab: Lab| match (recorded(), &self.course_labs) {

@@ -74,53 +74,6 @@ fn only_sources_are_graded_and_ignored_files_are_reported() {
     assert_eq!(found.notes.len(), 4, "{notes}");
 }
 
-/// The provided storage and apply channel are built in place of submitted ones, even at the path
-/// that older handouts used. The tests measure through them, so a solution cannot misreport the
-/// size of its state.
-#[test]
-fn submitted_storage_is_replaced_by_the_provided_one() {
-    let mine = "pub fn raft_state_size(&self) -> usize { 1 }";
-    let dir = folder(&[("raft/src/lib.rs", "mine"), ("raft/src/persister.rs", mine)]);
-    let found = read_submission(dir.path()).expect("it is good");
-    assert_eq!(found.files.len(), 1, "{:?}", found.files);
-    assert_eq!(found.given, [Path::new("raft/src/persister.rs")]);
-    let student_files = StudentFileRules::load();
-    let built = crate::overlay::overlay(
-        &example_original_files(),
-        &[Lab::RAFT],
-        &found.files,
-        &student_files,
-    )
-    .expect("the manifests are there");
-    assert!(built[Path::new("raft/src/persister.rs")].ends_with(b"raft_storage::persister::*;\n"));
-    assert_eq!(built[Path::new("raft/src/lib.rs")], b"mine");
-}
-
-#[test]
-fn a_student_file_may_have_the_name_of_a_provided_file() {
-    let lib = "#[path = \"../given/persister.rs\"]\nmod persister;\nmod apply;\n";
-    let dir = folder(&[("raft/src/lib.rs", lib), ("raft/src/apply.rs", "mine")]);
-    let found = read_submission(dir.path()).expect("it is good");
-    assert_eq!(found.files[Path::new("raft/src/apply.rs")], b"mine");
-    assert!(found.given.is_empty());
-    let lib = "pub use raft_storage::persister::Persister;\nmod apply;\n";
-    let dir = folder(&[("raft/src/lib.rs", lib), ("raft/src/apply.rs", "mine")]);
-    let found = read_submission(dir.path()).expect("it is good");
-    assert_eq!(found.files[Path::new("raft/src/apply.rs")], b"mine");
-}
-
-#[test]
-fn files_of_an_older_handout_are_not_reported_as_edits() {
-    let dir = folder(&[
-        ("raft/src/lib.rs", "mine"),
-        ("raft/Cargo.toml", "[dependencies]\nbytes = \"1\"\nold = \"1\"\n"),
-        ("tests/commands/lab/src/main.rs", "older"),
-        ("tests/framework/simulator/src/lib.rs", "older"),
-    ]);
-    let notes = read_submission(dir.path()).expect("it is good").notes;
-    assert!(notes.len() == 1 && notes[0].contains("from an older handout"), "{notes:?}");
-}
-
 /// The reference solutions use optional crates for real networks and disks. That code is not built
 /// for grading, so it causes no refusal and no note.
 #[test]

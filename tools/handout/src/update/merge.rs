@@ -7,7 +7,7 @@ use toml_edit::{DocumentMut, Item, Table, TableLike, Value, table};
 use super::started::StartedHandout;
 use crate::{
     Error, Files,
-    manifest::{LINTS_OF_GUIDED_LAB, PRUNED_TABLES, parse, protect_from_cargo_remove},
+    manifest::{PRUNED_TABLES, parse, protect_from_cargo_remove},
 };
 
 /// Returns whether `path` is a manifest or a lock file.
@@ -31,10 +31,6 @@ pub(super) fn merge_cargo_file(
         let mut original = parse(&started.original, path)?;
         forget_removed_crates(&mut original, &local);
         apply_changes(original.as_table(), local.as_table(), merged.as_table_mut());
-    } else if let Some(workspace) = local.get("workspace") {
-        // Without the original, any third-party crate that we do not use may be the student's.
-        let ours = &mut merged["workspace"]["dependencies"];
-        add_missing(workspace.get("dependencies"), ours, |item| item.get("path").is_none());
     }
     protect_from_cargo_remove(&mut merged);
     Ok(merged.to_string().into())
@@ -63,54 +59,17 @@ pub(super) fn extend_lab_manifest(
 ) -> Result<Vec<u8>, Error> {
     let (mut local, ours) = (parse(&started.local, path)?, parse(new, path)?);
     for list in ["dependencies", "features"].into_iter().filter(|list| ours.contains_key(list)) {
-        add_missing(ours.get(list), local.entry(list).or_insert(table()), |_| true);
-    }
-    // Older handouts had the labs' lenient lints in the workspace's manifest.
-    if local.get("lints").is_some_and(|lints| lints.get("workspace").is_some())
-        && let Some(lints) = ours.get("lints")
-    {
-        local["lints"] = lints.clone();
-    } else if started.original.contains_key(path) {
-        update_lints(&mut local, &parse(&started.original, path)?, &ours);
-    }
-    // They also had the real servers, whose features the provided crates no longer have.
-    let features = local.get_mut("features").and_then(Item::as_table_like_mut);
-    for (_, enabled) in features.into_iter().flat_map(TableLike::iter_mut) {
-        let Some(enabled) = enabled.as_array_mut() else { continue };
-        enabled.retain(|feature| {
-            let pair = feature.as_str().and_then(|feature| feature.split_once('/'));
-            pair.is_none_or(|(name, _)| !new.contains_key(&Path::new(name).join("Cargo.toml")))
-        });
+        add_missing(ours.get(list), local.entry(list).or_insert(table()));
     }
     Ok(local.to_string().into())
 }
 
-/// Replaces the lints that older handouts set wrongly, unless the student has changed or deleted
-/// their lines.
-fn update_lints(local: &mut DocumentMut, original: &DocumentMut, ours: &DocumentMut) {
-    for (tool, old, successors) in [
-        ("rust", "unused", &LINTS_OF_GUIDED_LAB[..]),
-        ("clippy", "let_underscore_must_use", &["let_underscore_must_use"]),
-    ] {
-        let level =
-            |manifest: &DocumentMut, lint| manifest.get("lints")?.get(tool)?.get(lint).cloned();
-        if !level(local, old).zip(level(original, old)).is_some_and(|(a, b)| is_equal(&a, &b)) {
-            continue;
-        }
-        let Some(lints) = local["lints"][tool].as_table_like_mut() else { continue };
-        lints.remove(old);
-        for (lint, level) in successors.iter().filter_map(|it| Some((it, level(ours, it)?))) {
-            lints.entry(lint).or_insert(level);
-        }
-    }
-}
-
-/// Copies the wanted entries of the table `from` that the table `to` lacks.
-fn add_missing(from: Option<&Item>, to: &mut Item, is_wanted: impl Fn(&Item) -> bool) {
+/// Copies the entries of the table `from` that the table `to` lacks.
+fn add_missing(from: Option<&Item>, to: &mut Item) {
     let Some((from, to)) = from.and_then(Item::as_table_like).zip(to.as_table_like_mut()) else {
         return;
     };
-    for (name, item) in from.iter().filter(|(_, item)| is_wanted(item)) {
+    for (name, item) in from.iter() {
         to.entry(name).or_insert(item.clone());
     }
 }

@@ -1,4 +1,4 @@
-//! `lab handout --update`: brings a started handout of any release up to date.
+//! `lab handout --update`: brings a started handout up to date.
 //!
 //! An update compares three versions of each file: the *original* in the handout's archive, the
 //! *local* one on disk, and the *new* one. `started` reads the first two, `plan` decides what the
@@ -26,8 +26,8 @@ use crate::{
     write_file,
 };
 use plan::Plan;
+use started::StartedHandout;
 pub use started::scope_of_handout;
-use started::{OLD_ARCHIVE, StartedHandout};
 
 /// The folder that receives a provided file before it is replaced, if the student may have edited it.
 const BACKUP_FOLDER: &str = "before-update";
@@ -73,7 +73,6 @@ pub fn update(
     manifest::settle_lock_file(dir);
     let path = dir.join(ORIGINAL_FILES_ARCHIVE);
     archive::pack(&handout.files).and_then(|packed| replace(&path, &packed)).map_err(at(&path))?;
-    remove(&dir.join(OLD_ARCHIVE)).map_err(at(dir))?;
     remove(&unreported).map_err(at(&unreported))?;
     if plan.changes.is_empty() {
         return Ok(

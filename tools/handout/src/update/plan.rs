@@ -6,14 +6,13 @@ use std::{
 };
 
 use course::MY_TESTS_FOLDER;
-use xtask::old_layouts::{self, OLD_MY_TESTS_FOLDER};
 
 use super::{
     merge,
-    started::{FRAMEWORK_FOLDERS, StartedHandout, is_same},
+    started::{StartedHandout, is_same},
 };
 use crate::{
-    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, editors, examples, remove_examples,
+    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, editors, remove_examples,
     rules::HAND_IN_PAGE, white_box,
 };
 
@@ -75,9 +74,6 @@ impl Plan {
         for path in started.local.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
             plan.decide(path, started, new)?;
         }
-        plan.copy_old_tests(started);
-        plan.unlink_withdrawn_examples(started, new);
-        plan.replace_old_storage(started);
         plan.changes.retain(|path, bytes| !is_same(bytes.as_ref(), started.local.get(path)));
         plan.backups.retain(|path| plan.changes.contains_key(path));
         Ok(plan)
@@ -105,12 +101,7 @@ impl Plan {
             return Ok(());
         }
         let is_students = if original.is_none() && ours.is_none() {
-            // What the archive does not record can be recognised only by its place.
-            let is_unrecorded = |folder: &str| {
-                path.starts_with(folder)
-                    && !started.original.keys().any(|it| it.starts_with(folder))
-            };
-            is_in_kept_crate || !FRAMEWORK_FOLDERS.into_iter().any(is_unrecorded)
+            true
         } else if editors::FILES.iter().any(|name| path == Path::new(name)) {
             // The student may have written such a file before we had one.
             is_edited
@@ -119,7 +110,7 @@ impl Plan {
         } else if is_in_lab && path.ends_with(cargo_tests::FILE) {
             is_edited
         } else {
-            is_in_lab && is_edited || is_in_kept_crate && !is_provided(path, started)
+            is_in_lab && is_edited || is_in_kept_crate && !is_provided(path)
         };
         if !is_students {
             self.set(path, ours.cloned(), started);
@@ -135,71 +126,10 @@ impl Plan {
         }
         self.changes.insert(path.into(), bytes);
     }
-
-    /// Copies the student's tests from their folder in the first release to today's. The old files
-    /// stay, because an interrupted update needs them.
-    fn copy_old_tests(&mut self, started: &StartedHandout) {
-        let [from, to] =
-            [OLD_MY_TESTS_FOLDER, MY_TESTS_FOLDER].map(|name| Path::new(name).join("src"));
-        for (path, bytes) in started.local.iter().filter(|_| started.original.is_empty()) {
-            if let Ok(name) = path.strip_prefix(&from) {
-                self.changes.remove(path);
-                self.changes.insert(to.join(name), Some(bytes.clone()));
-                self.kept.insert(Path::new(MY_TESTS_FOLDER));
-            }
-        }
-    }
-
-    /// Takes the examples that today's handout lacks out of the student's list of tests, because they
-    /// would not compile. For instance, older handouts of Raft had an example for MapReduce.
-    fn unlink_withdrawn_examples(&mut self, started: &StartedHandout, new: &Files) {
-        let file = |name: &str| Path::new(MY_TESTS_FOLDER).join(format!("src/{name}.rs"));
-        let is_withdrawn = |name: &&str| {
-            (started.original.is_empty() || started.original.contains_key(&file(name)))
-                && !new.contains_key(&file(name))
-        };
-        let (list, withdrawn): (_, Vec<_>) =
-            (file("lib"), examples::module_names().filter(is_withdrawn).collect());
-        let text = self.changes.get(&list).map_or(started.local.get(&list), Option::as_ref);
-        if let Some(text) = text.filter(|_| !withdrawn.is_empty()) {
-            self.set(&list, Some(examples::without_modules(text, &withdrawn)), started);
-        }
-    }
-
-    /// Replaces the storage that older handouts provided inside `raft` with re-exports of
-    /// `raft-storage`, as grading does. The student's files then compile unchanged.
-    fn replace_old_storage(&mut self, started: &StartedHandout) {
-        let (raft, src) =
-            (Path::new(Lab::RAFT.folder()), Path::new(Lab::RAFT.folder()).join("src"));
-        if !self.kept.contains(raft)
-            || started.original.contains_key(Path::new("support/raft-storage/Cargo.toml"))
-        {
-            return;
-        }
-        let is_provided = |path: &Path| {
-            old_layouts::FILES_PROVIDED_IN_SRC.iter().any(|name| path.starts_with(src.join(name)))
-        };
-        let own =
-            started.local.iter().filter(|(path, _)| path.starts_with(&src) && !is_provided(path));
-        let in_src = old_layouts::is_from_oldest_handout(own.map(|(_, bytes)| &**bytes));
-        for path in started.local.keys().filter(|path| in_src && is_provided(path)) {
-            self.set(path, None, started);
-        }
-        for (name, text) in old_layouts::storage_re_export_files(in_src) {
-            if name.starts_with("src") == in_src
-                && (in_src || started.local.contains_key(&raft.join(&name)))
-            {
-                self.set(&raft.join(name), Some(text.into()), started);
-            }
-        }
-    }
 }
 
-/// Returns whether `path` belongs to provided code that the student's lab already has at that place.
-fn is_provided(path: &Path, started: &StartedHandout) -> bool {
+/// Returns whether `path` belongs to the code that the course provides inside a lab's crate.
+fn is_provided(path: &Path) -> bool {
     let mut provided = Lab::ALL.iter().flat_map(|lab| lab.course_table_entry().provided_paths());
-    provided.any(|provided| {
-        path.starts_with(&provided)
-            && started.local.keys().any(|local| local.starts_with(&provided))
-    })
+    provided.any(|provided| path.starts_with(provided))
 }

@@ -1,23 +1,17 @@
-//! Reads a handout of any release, in which a student may have worked.
+//! Reads a handout in which a student may have worked.
 
 use std::{fs, path::Path};
 
+use course::MY_TESTS_FOLDER;
+
 use super::at;
 use crate::{
-    Error, Files, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, archive, lab_of_handout,
-    recorded_scope, regex,
-    workspace::{TASK_PAGE, read_all},
+    Error, Files, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, archive, recorded_scope,
+    workspace::read_all,
 };
-
-/// Where the releases c895a2b and 1494174 kept the original files. The first release kept none.
-pub(super) const OLD_ARCHIVE: &str = "tests/teaching/given.tar.gz";
-
-/// The folders that hold the provided code and pages in every release.
-pub(super) const FRAMEWORK_FOLDERS: [&str; 4] = ["docs/src", "labgob", "labrpc", "tests"];
 
 /// The files of a handout as they were handed out, and as they are now.
 pub(super) struct StartedHandout {
-    /// Empty if the handout has no archive. The archives of earlier releases lack the pages.
     pub(super) original: Files,
     pub(super) local: Files,
 }
@@ -26,7 +20,7 @@ impl StartedHandout {
     /// Reads the files in `dir` that an update to the files `new` concerns.
     pub(super) fn read(dir: &Path, new: &Files) -> Result<Self, Error> {
         let (original, mut local) = (read_original_files(dir)?, Files::new());
-        let folders = Lab::ALL.map(Lab::folder).into_iter().chain(FRAMEWORK_FOLDERS);
+        let folders = Lab::ALL.map(Lab::folder).into_iter().chain([MY_TESTS_FOLDER]);
         for path in folders.map(Into::into).chain(original.keys().chain(new.keys()).cloned()) {
             if !local.contains_key(&path) {
                 read_all(dir, path.clone(), &mut local).map_err(at(&dir.join(path)))?;
@@ -58,8 +52,10 @@ pub(super) fn is_same(one: Option<&Vec<u8>>, other: Option<&Vec<u8>>) -> bool {
 }
 
 fn read_original_files(dir: &Path) -> Result<Files, Error> {
-    let mut archives = [ORIGINAL_FILES_ARCHIVE, OLD_ARCHIVE].into_iter().map(|name| dir.join(name));
-    let Some(path) = archives.find(|path| path.exists()) else { return Ok(Files::new()) };
+    let path = dir.join(ORIGINAL_FILES_ARCHIVE);
+    if !path.exists() {
+        return Err(Error::NotAHandout(dir.to_owned()));
+    }
     fs::read(&path).and_then(|packed| archive::unpack(&packed)).map_err(at(&path))
 }
 
@@ -69,33 +65,6 @@ fn read_original_files(dir: &Path) -> Result<Files, Error> {
 /// Fails if the folder is not a handout.
 pub fn scope_of_handout(dir: &Path) -> Result<HandoutScope, Error> {
     let original = read_original_files(dir)?;
-    let read = |name: &str| {
-        if original.is_empty() {
-            fs::read(dir.join(name)).ok()
-        } else {
-            original.get(Path::new(name)).cloned()
-        }
-    };
-    let scope = || {
-        let (manifest, page) = (read("Cargo.toml")?, read(TASK_PAGE)?);
-        if let Some(scope) = recorded_scope(&manifest) {
-            return Some(scope);
-        }
-        // Released handouts of one lab record at most the lab, so their page must tell the rest.
-        let page = String::from_utf8_lossy(&page);
-        let find = |pattern| Some(regex(pattern).captures(&page)?.get(1)?.as_str());
-        let lab = lab_of_handout(&manifest).or_else(|| Lab::named(find(r"# .*Lab (\w+)")?))?;
-        // Only the page of a guided handout has a section for each part.
-        if let Some(part) = find(r"(?m)^## Part (\w+)") {
-            return HandoutScope::guided(lab, Some(part));
-        }
-        let blank = HandoutScope::blank(lab);
-        Some(
-            blank
-                .with_plain_kvraft()
-                .filter(|_| read("kvraft/src/rsm.rs").is_none())
-                .unwrap_or(blank),
-        )
-    };
-    scope().ok_or_else(|| Error::NotAHandout(dir.to_owned()))
+    let scope = original.get(Path::new("Cargo.toml")).and_then(|manifest| recorded_scope(manifest));
+    scope.ok_or_else(|| Error::NotAHandout(dir.to_owned()))
 }

@@ -101,20 +101,6 @@ const MUTANT_FOLDERS: [(&str, MutantCategory); 15] = [
     ("harmless", MutantCategory::Harmless),
 ];
 
-/// The folders of earlier releases, each with the folders that have its mutants now. Users'
-/// commands and stored results may still contain these names.
-const EARLIER_FOLDERS: [(&str, &[&str]); 9] = [
-    ("snapshots", &["raft-snapshots"]),
-    ("replies", &["raft-replies"]),
-    ("timers", &["raft-timers"]),
-    ("labs-1-3", &["mapreduce", "kvraft"]),
-    ("lab-3", &["kvraft"]),
-    ("sessions", &["service-sessions"]),
-    ("lab-4", &["shardctrler", "shardkv"]),
-    ("moves", &["shardkv-moves"]),
-    ("second", &["classic-solutions"]),
-];
-
 /// The file of edits that remove the reference's internal checks. A student's code has no such
 /// checks, so the tests must detect a mutant without them. These edits precede those of every lab
 /// mutant and harmless change. The alternative implementations have no such checks to remove.
@@ -202,15 +188,10 @@ pub(super) fn select_mutants<'a>(
 }
 
 impl MutantDefinition {
-    /// Returns whether `name` is this mutant's folder, its file name, or both. The folder may have
-    /// its name from an earlier release.
-    pub(super) fn is_selected_by(&self, name: &str) -> bool {
+    /// Returns whether `name` is this mutant's folder, its file name, or both.
+    fn is_selected_by(&self, name: &str) -> bool {
         let (folder, stem) = self.name.split_once('/').unwrap_or_default();
-        let earlier = EARLIER_FOLDERS.iter().filter(|(_, present)| present.contains(&folder));
-        let in_folder = |folder: &str| {
-            name.trim_end_matches('/') == folder || name == format!("{folder}/{stem}")
-        };
-        stem == name || in_folder(folder) || earlier.map(|(earlier, _)| *earlier).any(in_folder)
+        [stem, &self.name].contains(&name) || name.trim_end_matches('/') == folder
     }
 
     /// Returns the changed files with this mutant applied.

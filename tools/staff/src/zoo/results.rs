@@ -40,7 +40,7 @@ pub(super) struct MutantOutcome {
 impl MutantOutcome {
     /// Returns whether this is a result for the present version of `patch`.
     fn is_current(&self, patch: &MutantDefinition) -> bool {
-        patch.is_selected_by(&self.mutant) && self.patch == patch.content_hash()
+        patch.name == self.mutant && self.patch == patch.content_hash()
     }
 }
 

@@ -101,22 +101,6 @@ fn mutants_are_selected_by_name_or_folder() {
     assert_eq!(count_selected("raft/figure8-rule-missing").ok(), Some(1));
     assert_eq!(count_selected("figure8-rule-missing").ok(), Some(1));
     assert!(count_selected("raft").is_ok_and(|count| count > 1));
-    for released in [
-        "labs-1-3/clients-share-an-identity",
-        "lab-3/clients-share-an-identity",
-        "lab-4/large-number-means-zero",
-        "lab-4/shards-never-deleted",
-        "moves/told-once",
-        "replies/hint-taken-as-it-is",
-        "second/shardctrler-one-leaves",
-        "sessions/write-given-up",
-        "snapshots/older-leader-obeyed",
-        "timers/timeout-drawn-once",
-    ] {
-        assert_eq!(count_selected(released).ok(), Some(1), "{released}");
-        let folder = released.trim_end_matches(|c| c != '/');
-        assert!(count_selected(folder).is_ok_and(|count| count > 1), "{folder}");
-    }
     let message =
         count_selected("figure8-rule-mising").expect_err("the name is misspelled").to_string();
     assert!(message.contains("did you mean raft/figure8-rule-missing?"), "{message}");

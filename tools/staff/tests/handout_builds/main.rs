@@ -21,8 +21,8 @@
 //! | `replays` | checks that what the page of `make play` hands out repeats its run |
 //! | `planted_bugs` | checks that the report of a failed test leads to its cause |
 //! | `warnings` | checks that the compiler warns of real mistakes |
-//! | `released` | builds solutions that were written in the handouts of earlier releases |
-//! | `updated` | builds a workspace of an earlier release after `make update` |
+//! | `released` | builds the solutions and examples of the last release |
+//! | `updated` | builds a workspace of the last release after `make update` |
 //! | `interrupts` | interrupts builds in the students' profile, unless `LAB_TEST_ONCE` is set |
 //! | `benchmark` | follows the manual's section about benchmarks, unless `LAB_TEST_ONCE` is set |
 
@@ -106,8 +106,8 @@ fn later_editions_can_be_solved() {
 }
 
 #[test]
-fn old_solutions_and_the_handouts_of_single_labs_build() {
-    let mut checks = vec![check("released", released::check_earlier_releases)];
+fn released_solutions_and_the_handouts_of_single_labs_build() {
+    let mut checks = vec![check("released", released::check_last_release)];
     for (name, scope) in handouts_in_build_order() {
         checks.push(check(&name.clone(), move |folder| check_handout(folder, &name, &scope)));
     }

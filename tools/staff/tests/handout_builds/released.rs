@@ -1,157 +1,126 @@
-//! Checks that solutions from the handouts of earlier releases still compile when they are graded.
+//! Checks the first promise of `docs/src/compatibility.md`: what the docs and handouts of the last
+//! release show still works.
 //!
-//! The sources come from the git history. A release's reference solution stands for a finished
-//! guided handout, and its empty implementation for a blank one. Each submission has all five labs,
-//! and is combined with today's workspace by the grader's own code.
-//!
-//! An old solution of Lab 1 is compiled together with today's files in `real_jobs`, so
-//! even the private names that those files share with the student's files must not change.
+//! The sources come from the git history. The release's reference solution stands for a finished
+//! guided handout, and its empty implementation for a blank one. Each submission has all labs of an
+//! edition, and is combined with today's workspace by the grader's own code.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::{fs, path::Path, process::Command};
 
-use run_protocol::course::Edition;
+use run_protocol::course::{Edition, MY_TESTS_FOLDER, MY_TESTS_SUITE};
 use staff::handout::{Files, HandoutScope, HandoutStyle, Lab, remove_real_servers};
-use stored_data::{Release, releases};
 use tempfile::TempDir;
-use test_support::{includes_repetitions, output_to_string};
+use test_support::output_to_string;
 use xtask::copy::{Replacement, WorkspaceCopy};
 
 use crate::workspace::Workspace;
 
-const LABS: [Lab; 5] = [Lab::MAPREDUCE, Lab::RAFT, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV];
+/// The commit of the last release.
+const LAST_RELEASE: &str = "4f94beab";
 
-/// The paths in a lab's folder that a blank handout took from the reference, in any release.
-const PROVIDED_PATHS: [&str; 14] = [
-    "mapreduce/given",
-    "mapreduce/src/app.rs",
-    "mapreduce/src/apps",
-    "mapreduce/src/corpus.rs",
-    "mapreduce/src/given",
-    "mapreduce/src/journal.rs",
-    "mapreduce/src/values.rs",
-    "mapreduce/src/words.rs",
-    "raft/given",
-    "raft/src/apply.rs",
-    "raft/src/persister",
-    "raft/src/persister.rs",
-    "raft/src/status.rs",
-    "shardkv/src/place.rs",
+/// The example programs that the release's pages show or link to.
+const EXAMPLES: [&str; 6] = [
+    "kvraft/examples",
+    "kvraft/src/bin",
+    "labrpc/examples",
+    "raft/examples",
+    "tests/framework/linearizability/examples",
+    MY_TESTS_FOLDER,
 ];
 
-/// The first release with the labs of Spring 2026, and with today's layout of `tools`.
-const FIRST_WITH_2026: &str = "8f2d8de3";
+/// The release's empty implementations, from which its blank handouts were made.
+const BLANK_FOLDER: &str = "tools/handout/blank-solutions";
 
-/// Returns the folder with a release's empty implementations, from which blank handouts were made.
-fn blank_solutions_folder(release: Release) -> &'static str {
-    match release.commit {
-        "d9b76f1" => "tests/blank",
-        "c895a2b" | "1494174" => "tests/teaching/handout/blank-solutions",
-        _ => "tools/handout/blank-solutions",
+/// The file that the changelog tells the author of a guided Lab 1 to replace with ours.
+const REPLACED_FILE: &str = "mapreduce/src/real_jobs/contents.rs";
+
+/// Type-checks the release's solutions, examples and example tests with today's crates.
+pub(super) fn check_last_release(workspace: &Workspace) {
+    let release = unpack_last_release(&workspace.reference);
+    check_examples(workspace, release.path());
+    check_solutions(workspace, release.path(), Edition::Spring2022, HandoutStyle::Guided);
+    check_solutions(workspace, release.path(), Edition::Spring2022, HandoutStyle::Blank);
+    // Spring 2026 has no guided handouts of its own labs.
+    check_solutions(workspace, release.path(), Edition::Spring2026, HandoutStyle::Blank);
+    let raft = Replacement { name: "raft", folder: release.path().join(BLANK_FOLDER).join("raft") };
+    synchronize(workspace, &copy_of_reference(workspace, &[raft]));
+    let arguments = ["check", "--workspace", "--bin", Lab::RAFT.suite_crate_name()];
+    assert_compiles(workspace, "the blank Raft as RAFT=", &arguments);
+}
+
+fn check_examples(workspace: &Workspace, release: &Path) {
+    let mut files = copy_of_reference(workspace, &[]);
+    for folder in EXAMPLES {
+        let sources = read_files_recursively(&release.join(folder)).into_iter();
+        let sources = sources.filter(|(name, _)| !name.ends_with("Cargo.toml"));
+        files.extend(sources.map(|(name, bytes)| (Path::new(folder).join(name), bytes)));
     }
+    synchronize(workspace, &files);
+    let targets = ["--examples", "--bin=kvserver", "--bin", MY_TESTS_SUITE];
+    let arguments = [&["check", "--workspace", "--features=kvraft/programs"], &targets[..]];
+    assert_compiles(workspace, "an example", &arguments.concat());
 }
 
-/// Returns whether the white-box tests of `lab` must run on a guided solution of this release.
-fn has_white_box_tests(release: Release, lab: Lab) -> bool {
-    release.is_at_least(if lab == Lab::MAPREDUCE { "1494174" } else { "c895a2b" })
-}
-
-/// Returns those of `all` releases whose solutions are checked. If `LAB_TEST_ONCE` is set, these are
-/// only the oldest and the newest, so that a new release does not lengthen `.ci/run`.
-fn releases_to_check(all: impl Iterator<Item = Release>) -> Vec<Release> {
-    let all: Vec<Release> = all.collect();
-    match all[..] {
-        [oldest, .., newest] if !includes_repetitions() => {
-            vec![oldest, newest]
-        }
-        _ => all,
-    }
-}
-
-/// Type-checks the programs that grading would build for each release and style. Cargo checks
-/// nothing again if a release has the same sources as the one before it.
-pub(super) fn check_earlier_releases(workspace: &Workspace) {
-    let (arguments, mut blank_submissions) = (check_arguments(&LABS), Vec::new());
-    for style in [HandoutStyle::Guided, HandoutStyle::Blank] {
-        for release in releases_to_check(releases()) {
-            let name = format!("{} {style:?}", release.commit);
-            let submission = create_submission(release, &workspace.reference, &LABS, style);
-            let prepared = grading::prepare(submission.path(), &workspace.reference);
-            let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
-            // The submission is a whole clone, whose provided files differ from today's.
-            let is_about_age = |note: &String| {
-                note.contains("from an older handout") || note.ends_with("the original is used")
-            };
-            assert!(prepared.notes.iter().all(is_about_age), "{name}: {:#?}", prepared.notes);
-            for lab in LABS.into_iter().filter(|lab| *lab != Lab::RAFT) {
-                let manifest = Path::new(lab.course_table_entry().suite_folder).join("Cargo.toml");
-                let is_on = output_to_string(&prepared.files[&manifest])
-                    .contains(r#"default = ["inside"]"#);
-                let expected = style == HandoutStyle::Guided && has_white_box_tests(release, lab);
-                assert_eq!(is_on, expected, "{name}: the white-box tests of {lab}");
+/// Type-checks the programs that grading would build for a solution of all labs of `edition`.
+fn check_solutions(workspace: &Workspace, release: &Path, edition: Edition, style: HandoutStyle) {
+    let name = format!("the {style:?} solution of {}", edition.year());
+    let labs: Vec<Lab> = Lab::of_edition(edition).collect();
+    let submission = tempfile::tempdir().expect("a temporary folder can be made");
+    let mut mirror = xtask::files::FolderSynchronizer::new(submission.path());
+    for &lab in &labs {
+        for (path, mut bytes) in solution_files(release, lab, style) {
+            let path = Path::new(lab.folder()).join(path);
+            if path == Path::new(REPLACED_FILE) {
+                bytes = fs::read(workspace.reference.join(&path)).expect("we have this file");
             }
-            let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
-            workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
-            assert_compiles(workspace, &name, &arguments);
-            if style == HandoutStyle::Blank {
-                blank_submissions.push((name, submission));
-            }
+            mirror.write(&path, &bytes).expect("a file can be written");
         }
     }
-    for (name, submission) in blank_submissions {
-        check_as_replacement(workspace, &name, &submission.path().join("raft"));
-    }
-    let with_2026 = releases().filter(|release| release.is_at_least(FIRST_WITH_2026));
-    for release in releases_to_check(with_2026) {
-        check_labs_of_2026(workspace, release);
-    }
-}
-
-/// Type-checks today's suites of Spring 2026 with the released blank solutions, which shows that
-/// the suites require nothing new. That edition has no guided handouts.
-fn check_labs_of_2026(workspace: &Workspace, release: Release) {
-    let labs: Vec<Lab> = Lab::of_edition(Edition::Spring2026).collect();
-    let submission = create_submission(release, &workspace.reference, &labs, HandoutStyle::Blank);
-    let prepared = grading::prepare(submission.path(), &workspace.reference).expect("it is valid");
+    let prepared = grading::prepare(submission.path(), &workspace.reference);
+    let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
+    assert_eq!(prepared.notes, [""; 0], "{name}");
     for lab in &labs {
-        let path = Path::new(lab.folder()).join("src/lib.rs");
+        let (row, path) = (lab.course_table_entry(), Path::new(lab.folder()).join("src/lib.rs"));
         let submitted = fs::read(submission.path().join(&path)).expect("the crate is a library");
-        assert!(prepared.files[&path] == submitted, "{lab} is not taken from the submission");
+        assert!(prepared.files[&path] == submitted, "{lab} is not taken from {name}");
+        if !row.known_to.is_empty() {
+            let manifest = &prepared.files[&Path::new(row.suite_folder).join("Cargo.toml")];
+            let is_on = output_to_string(manifest).contains(r#"default = ["inside"]"#);
+            assert_eq!(is_on, style == HandoutStyle::Guided, "{name}: white-box tests of {lab}");
+        }
     }
-    let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
-    workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
-    assert_compiles(
-        workspace,
-        &format!("{} of Spring 2026", release.commit),
-        &check_arguments(&labs),
-    );
-}
-
-/// Returns cargo's arguments for type-checking the programs that grading builds for these labs.
-fn check_arguments(labs: &[Lab]) -> Vec<&'static str> {
+    synchronize(workspace, &prepared.files);
     let mut programs =
         runner::build::programs_needed_by_suites(labs.iter().map(|lab| lab.suite_crate_name()));
     programs.extend(labs.iter().flat_map(|lab| lab.course_table_entry().server_programs));
     let mut arguments = runner::build::cargo_build_arguments(&programs);
     arguments[0] = "check";
-    arguments
+    assert_compiles(workspace, &name, &arguments);
 }
 
-/// Type-checks the tests of Lab 2 in the workspace that `make test-2A RAFT=folder` would build.
-fn check_as_replacement(workspace: &Workspace, name: &str, raft: &Path) {
-    let replacement = Replacement { name: "raft", folder: raft.to_owned() };
-    let copy = WorkspaceCopy::new(&workspace.reference, &[replacement]).expect("it is readable");
+/// Returns the sources that a student of the release would submit, relative to the lab's folder.
+fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
+    let mut files = read_files_recursively(&match style {
+        HandoutStyle::Guided => release.join(lab.folder()),
+        HandoutStyle::Blank => release.join(BLANK_FOLDER).join(lab.solution_crate_name()),
+    });
+    files.retain(|path, _| path.starts_with("src"));
+    remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
+    files
+}
+
+/// Returns the files that `make` would build with these replacements, as in `RAFT=folder`.
+fn copy_of_reference(workspace: &Workspace, replacements: &[Replacement]) -> Files {
+    let copy = WorkspaceCopy::new(&workspace.reference, replacements).expect("it is readable");
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     copy.write(folder.path(), &folder.path().join("target"), "old", &|path| fs::read(path))
         .expect("the copy can be written");
-    let files = read_files_recursively(folder.path());
+    read_files_recursively(folder.path())
+}
+
+fn synchronize(workspace: &Workspace, files: &Files) {
     let files = files.iter().map(|(path, bytes)| (&**path, &**bytes));
     workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
-    let arguments = ["check", "--workspace", "--bin", Lab::RAFT.suite_crate_name()];
-    assert_compiles(workspace, &format!("{name} as RAFT="), &arguments);
 }
 
 /// Runs cargo. Warnings are allowed, because grading ignores them too.
@@ -161,15 +130,15 @@ fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
     let output = output.expect("cargo can be started");
     assert!(
         output.status.success(),
-        "{name} does not compile:\n{}",
+        "{name} of {LAST_RELEASE} does not compile:\n{}",
         output_to_string(&output.stderr)
     );
 }
 
-/// Returns a folder with the files of a release.
-pub(super) fn unpack(release: Release, repository: &Path) -> TempDir {
+/// Returns a folder with the files of the last release.
+pub(super) fn unpack_last_release(repository: &Path) -> TempDir {
     let mut git = Command::new("git");
-    let output = git.args(["archive", release.commit]).current_dir(repository).output();
+    let output = git.args(["archive", LAST_RELEASE]).current_dir(repository).output();
     let output = output.expect("git can be started");
     assert!(
         output.status.success(),
@@ -178,50 +147,6 @@ pub(super) fn unpack(release: Release, repository: &Path) -> TempDir {
     );
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
-    folder
-}
-
-/// Returns a folder with the files that a student of this release would submit.
-fn create_submission(
-    release: Release,
-    repository: &Path,
-    labs: &[Lab],
-    style: HandoutStyle,
-) -> TempDir {
-    let folder = unpack(release, repository);
-    // A student has only the labs of one edition.
-    for other in Lab::ALL.map(Lab::folder) {
-        let path = folder.path().join(other);
-        if labs.iter().all(|lab| lab.folder() != other) && path.exists() {
-            fs::remove_dir_all(path).expect("the folder can be removed");
-        }
-    }
-    for lab in labs {
-        let lab_folder = folder.path().join(lab.folder());
-        let mut files = read_files_recursively(&lab_folder);
-        if style == HandoutStyle::Blank {
-            let is_provided = |path: &PathBuf| {
-                PROVIDED_PATHS
-                    .iter()
-                    .any(|name| Path::new(lab.folder()).join(path).starts_with(name))
-            };
-            files.retain(|path, _| is_provided(path));
-            files.extend(read_files_recursively(
-                &folder
-                    .path()
-                    .join(blank_solutions_folder(release))
-                    .join(lab.solution_crate_name()),
-            ));
-        } else if release.is_at_least(FIRST_WITH_2026) {
-            // The earlier releases stand for solutions from a clone, which keep that code.
-            remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
-        }
-        let mut mirror = xtask::files::FolderSynchronizer::new(&lab_folder);
-        for (path, bytes) in &files {
-            mirror.write(path, bytes).expect("a file can be written");
-        }
-        mirror.finish().expect("other files can be removed");
-    }
     folder
 }
 

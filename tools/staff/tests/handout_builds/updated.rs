@@ -1,34 +1,25 @@
-//! Checks that a workspace of an earlier release still builds and passes after `make update`.
+//! Checks that a workspace of the last release still builds and passes after `make update`.
 //!
 //! The release's own generator makes the workspace, and its classic solutions stand for the
 //! learner's work.
 
-use run_protocol::course::Edition;
+use std::fs;
+
+use run_protocol::course::{Edition, MY_TESTS_FOLDER};
 use staff::handout::HandoutScope;
-use stored_data::{Release, releases};
 use test_support::{assert_contains_all, includes_repetitions};
 use xtask::{cargo::Metadata, grading_warnings, reuse::copy_compiled_crates};
 
 use crate::{
     commands::run_make,
     play::copy_solution_into_handout,
-    released::{read_files_recursively, unpack},
+    released::{read_files_recursively, unpack_last_release},
     warnings::check_warnings_about_mistakes,
     workspace::{Workspace, make_in, run, setting},
 };
 
-/// The first release with workspaces of a whole course, and so the one that an update changes most.
-const FIRST_WITH_COURSES: &str = "c17eba5b";
-
 pub(super) fn check_updated_workspaces(workspace: &Workspace) {
-    let count = if includes_repetitions() { usize::MAX } else { 1 };
-    for release in releases().filter(|it| it.is_at_least(FIRST_WITH_COURSES)).take(count) {
-        check_release(workspace, release);
-    }
-}
-
-fn check_release(workspace: &Workspace, release: Release) {
-    let clone = unpack(release, &workspace.reference);
+    let clone = unpack_last_release(&workspace.reference);
     let target = clone.path().join("target");
     let reference = Metadata::query_in_folder(&workspace.reference).expect("cargo knows it");
     copy_compiled_crates(&reference, &[clone.path()], &target).expect("they can be copied");
@@ -43,8 +34,12 @@ fn check_release(workspace: &Workspace, release: Release) {
             let sources = folder.path().join(lab.folder()).join("src");
             copy_solution_into_handout(&clone.path().join(solution), &sources);
         }
+        // An edit makes the update keep the release's example tests.
+        let own_tests = folder.path().join(MY_TESTS_FOLDER).join("src/lib.rs");
+        let text = fs::read_to_string(&own_tests).expect("every workspace has example tests");
+        fs::write(&own_tests, text + "// Mine.\n").expect("it can be written");
         let printed = run(make_in(&workspace.reference).args(["update", &out]));
-        assert_contains_all(&printed, &["kept your work in"]);
+        assert_contains_all(&printed, &["kept your work in raft", MY_TESTS_FOLDER]);
         let labs: Vec<_> = edition.labs().collect();
         let warnings = grading_warnings::find(folder.path(), &labs, &target);
         assert_eq!(warnings, [""; 0], "the learner has changed only their own files");
@@ -58,7 +53,11 @@ fn check_release(workspace: &Workspace, release: Release) {
         if edition == Edition::default() || includes_repetitions() {
             // The last lab runs on the learner's Raft and services.
             let last = scope.steps().pop().expect("a course has steps");
-            run_make(workspace, 0, &[&format!("test-{}", last.name), "SEED=1"]);
+            let target = format!("test-{}", last.name);
+            run_make(workspace, 0, &[&target, "SEED=1"]);
+            if edition == Edition::default() {
+                run_make(workspace, 0, &[&target, "TEST=TestMine", "SEED=1"]);
+            }
         }
     }
 }

@@ -74,20 +74,6 @@ fn documented_test_options_match_the_help() {
     );
 }
 
-/// Every `lab` command of the first release is still in the help, with all its options.
-#[test]
-fn released_commands_and_options_are_in_the_help() {
-    let released = read("tests/stored-data/data/commands.txt");
-    let commands = captures(r"(?m)^lab ([a-z-]+)", &released);
-    assert!(commands.len() > 10, "only {} commands", commands.len());
-    for command in commands {
-        let options = captures(&format!(r"(?m)^lab {command} (\S+)"), &released);
-        let help = options_in_help(&command);
-        let missing: Vec<&String> = options.difference(&help).collect();
-        assert!(missing.is_empty(), "`lab {command}` no longer has {missing:?}");
-    }
-}
-
 /// The tables of the page and of `CONTRIBUTING.md` together list exactly the Makefile's targets.
 /// Targets that differ only in the part, or in the ending `-build`, share a row.
 #[test]

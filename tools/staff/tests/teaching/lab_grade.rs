@@ -197,16 +197,16 @@ fn clicking_a_column_heading_sorts_the_table() {
     assert!(dom.contains(expected), "{dom}\n{log}");
 }
 
-/// The policies that each release shipped still give the points that they gave then.
+/// The policies that releases have shipped still give the points that they gave then.
 #[test]
 fn released_policies_keep_their_points() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let folder = tempfile::tempdir().expect("a folder");
-    for release in stored_data::releases() {
-        let commit = release.commit;
+    // In each of these releases, a policy or its folder changed.
+    for commit in ["d9b76f1", "1494174", "8f2d8de3", "c17eba5b", "696315ef", "4f94beab"] {
         let default_folder = match commit {
             "d9b76f1" => "tests/policy",
-            "c895a2b" | "1494174" => "tests/teaching/policy",
+            "1494174" => "tests/teaching/policy",
             _ => "tools/grading/policy",
         };
         let default = format!("{default_folder}/default.toml");

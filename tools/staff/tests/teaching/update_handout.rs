@@ -2,11 +2,9 @@
 
 use std::{fs, path::Path, process::Command};
 
-use run_protocol::course::Edition;
 use staff::handout::{HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, recorded_scope};
 use tempfile::TempDir;
 use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};
-use toml_edit::{DocumentMut, Item};
 
 use super::handout::handout_of;
 
@@ -19,25 +17,10 @@ pub(super) fn shell(folder: &Path, script: &str) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Gives the root manifest the tables with headings that the releases had.
-fn expand_inline_tables(folder: &Path) {
-    let path = folder.join("Cargo.toml");
-    let text = fs::read_to_string(&path).expect("it can be read");
-    let mut manifest: DocumentMut = text.parse().expect("a valid manifest");
-    let expand = |parent: &mut Item, key: &str| {
-        let inline = parent.as_table_mut().and_then(|parent| parent.remove(key));
-        parent[key] = Item::Table(inline.expect("it exists").into_table().expect("a table"));
-    };
-    expand(&mut manifest["workspace"], "dependencies");
-    expand(&mut manifest["profile"]["dev"], "package");
-    fs::write(path, manifest.to_string()).expect("it can be written");
-}
-
 /// Returns a handout from an imaginary release, which `script` derives from today's.
 fn earlier_handout(scope: HandoutScope, script: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     handout_of(scope).write(folder.path()).expect("it is empty");
-    expand_inline_tables(folder.path());
     let pack = format!("tar -czf {ORIGINAL_FILES_ARCHIVE} $(git ls-files --others)");
     shell(folder.path(), &format!("rm {ORIGINAL_FILES_ARCHIVE}\n{script}\ngit init -q\n{pack}"));
     folder
@@ -93,63 +76,34 @@ fn the_work_survives_an_update_that_stops_and_is_repeated() {
 }
 
 #[test]
-fn a_handout_without_an_archive_keeps_its_raft_and_its_tests() {
+fn a_handout_without_its_original_files_is_refused_and_left_unchanged() {
     let folder =
-        earlier_handout(HandoutScope::blank(Lab::RAFT), "mv tests/suites/my-tests tests/own-suite");
+        earlier_handout(HandoutScope::blank(Lab::RAFT), "echo '// old' > labrpc/src/lib.rs");
     let folder = folder.path();
-    shell(
-        folder,
-        "rm -r tools support
-        grep -v '^metadata' Cargo.toml > manifest; mv manifest Cargo.toml
-        echo '# Lab 2: to be written' > HANDOUT.md
-        echo 'mod persister;' > raft/src/lib.rs
-        echo 'mod lab_1;' >> tests/own-suite/src/lib.rs
-        echo '// old' > raft/src/persister.rs
-        echo '// mine' >> tests/own-suite/src/lab_2.rs",
-    );
-    run_lab_expecting_code(0, &arguments(folder));
-    assert_eq!(shell(folder, "cat raft/src/lib.rs"), "mod persister;\n");
-    shell(folder, "! grep lab_1 tests/suites/my-tests/src/lib.rs");
-    shell(
-        folder,
-        "grep raft_storage raft/src/persister.rs
-        grep old before-update/raft/src/persister.rs
-        grep '// mine' tests/suites/my-tests/src/lab_2.rs",
-    );
+    fs::remove_file(folder.join(ORIGINAL_FILES_ARCHIVE)).expect("it can be removed");
+    let refusal = run_lab_expecting_refusal(2, &arguments(folder));
+    assert_contains_all(&refusal, &[ORIGINAL_FILES_ARCHIVE, "make a new handout"]);
+    assert_eq!(shell(folder, "cat labrpc/src/lib.rs"), "// old\n");
 }
 
-/// Releases did not record the style and the first part. The second and third release kept their
-/// archive in another place, and no pages in it.
 #[test]
 fn a_started_guided_handout_keeps_its_part_and_loses_renamed_pages() {
     let scope = HandoutScope::guided(Lab::RAFT, Some("2B")).expect("Lab 2 has that part");
-    let forget_scope = r#"sed 's/^metadata.*/metadata = { lab = "2" }/' Cargo.toml > manifest
-        mv manifest Cargo.toml"#;
-    let move_archive = format!(
-        "mkdir tests/teaching
-        tar -czf tests/teaching/given.tar.gz $(tar -tzf {ORIGINAL_FILES_ARCHIVE} | grep -v ^docs)
-        rm {ORIGINAL_FILES_ARCHIVE}"
-    );
-    // In the first case, the scope can come only from the manifest.
-    for (before, after) in
-        [("echo Outdated > HANDOUT.md", ""), (forget_scope, ""), (forget_scope, &move_archive)]
-    {
-        let script = format!("mv docs/src/raft-log.md docs/src/lab-2b.md\n{before}");
-        let folder = earlier_handout(scope, &script);
-        let folder = folder.path();
-        shell(folder, &format!("{after}\necho '// mine' >> raft/src/append_entries.rs"));
-        let work = shell(folder, "cat raft/src/*.rs");
-        assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["work in raft"]);
+    let script = "mv docs/src/raft-log.md docs/src/lab-2b.md; echo Outdated > HANDOUT.md";
+    let folder = earlier_handout(scope, script);
+    let folder = folder.path();
+    shell(folder, "echo '// mine' >> raft/src/append_entries.rs");
+    let work = shell(folder, "cat raft/src/*.rs");
+    assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["work in raft"]);
 
-        assert_eq!(shell(folder, "cat raft/src/*.rs"), work);
-        assert!(!folder.join("docs/src/lab-2b.md").exists(), "{after}");
-        let read = |path: &Path| fs::read(folder.join(path)).expect("it can be read");
-        for (path, bytes) in handout_of(scope).files() {
-            let is_page = path.extension().is_some_and(|extension| extension == "md");
-            assert!(!is_page || read(path) == bytes, "{}", path.display());
-        }
-        assert_eq!(recorded_scope(&read(Path::new("Cargo.toml"))), Some(scope));
+    assert_eq!(shell(folder, "cat raft/src/*.rs"), work);
+    assert!(!folder.join("docs/src/lab-2b.md").exists());
+    let read = |path: &Path| fs::read(folder.join(path)).expect("it can be read");
+    for (path, bytes) in handout_of(scope).files() {
+        let is_page = path.extension().is_some_and(|extension| extension == "md");
+        assert!(!is_page || read(path) == bytes, "{}", path.display());
     }
+    assert_eq!(recorded_scope(&read(Path::new("Cargo.toml"))), Some(scope));
 }
 
 #[test]
@@ -163,32 +117,6 @@ fn an_update_restores_what_cargo_remove_has_deleted() {
     let ours = handout_of(scope).files().find(|(path, _)| *path == Path::new("Cargo.toml"));
     let ours = String::from_utf8_lossy(ours.expect("it has a manifest").1);
     assert_eq!(shell(folder, "cat Cargo.toml"), ours);
-}
-
-#[test]
-fn a_started_lab_gets_the_new_lints_unless_the_student_has_changed_the_old_line() {
-    const OLD_LINE: &str = r#"unused = { level = "allow", priority = -1 }"#;
-    let old_lints = format!(
-        r#"for lab in raft kvraft shardctrler; do
-            sed -e '/^unused_/d' -e 's/^dead_code.*/{OLD_LINE}/' \
-                -e '/^let_underscore/s/allow/warn/' $lab/Cargo.toml > manifest
-            mv manifest $lab/Cargo.toml
-        done"#
-    );
-    let folder = earlier_handout(HandoutScope::course(Edition::default()), &old_lints);
-    let folder = folder.path();
-    shell(
-        folder,
-        r#"echo '// mine' | tee -a raft/src/lib.rs kvraft/src/lib.rs shardctrler/src/lib.rs
-        sed '/^unused/d' kvraft/Cargo.toml > manifest; mv manifest kvraft/Cargo.toml
-        sed '/^unused/s/-1/-2/' shardctrler/Cargo.toml > manifest; mv manifest shardctrler/Cargo.toml"#,
-    );
-    run_lab_expecting_code(0, &arguments(folder));
-    let lints = |lab| shell(folder, &format!("grep -E '^(dead|unused|let_)' {lab}/Cargo.toml"));
-    let discarding = "let_underscore_must_use = \"allow\"\n";
-    assert_eq!(lints("raft"), lints("shardkv"));
-    assert_eq!(lints("kvraft"), discarding);
-    assert_eq!(lints("shardctrler"), format!("{}\n{discarding}", OLD_LINE.replace("-1", "-2")));
 }
 
 #[test]

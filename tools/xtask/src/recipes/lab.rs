@@ -220,7 +220,9 @@ fn isolated_test_command(
 
 /// Implements `make test-PART`.
 pub(crate) fn test(request: &MakeInvocation, part: &str) -> Result {
-    run_tests_with_default_pattern(request, part, part)
+    build_and_prepare_test_command(request, part)?
+        .args(test_patterns(request, Some(part), Some(part)))
+        .replace_process()
 }
 
 /// Implements `make all`, which is a target of the course's own Makefile. It tests every lab of the
@@ -240,17 +242,6 @@ pub(crate) fn test_whole_edition(request: &MakeInvocation) -> Result {
 /// Implements targets such as `make raft1-build`.
 pub(crate) fn build_tests(request: &MakeInvocation, part: &str) -> Result {
     build_and_prepare_test_command(request, part).map(drop)
-}
-
-/// Runs the tests of `part` that match `TEST`, or else those that match `pattern`.
-pub(crate) fn run_tests_with_default_pattern(
-    request: &MakeInvocation,
-    part: &str,
-    pattern: &str,
-) -> Result {
-    build_and_prepare_test_command(request, part)?
-        .args(test_patterns(request, Some(part), Some(pattern)))
-        .replace_process()
 }
 
 /// Implements `make soak-PART`, which runs each test many times.

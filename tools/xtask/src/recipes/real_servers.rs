@@ -1,7 +1,5 @@
 //! The targets for the real servers, which talk over TCP and store their data on disk.
 
-use std::process::Command;
-
 use xtask::exit;
 
 use crate::{
@@ -127,13 +125,6 @@ pub(crate) fn check_disks(request: &MakeInvocation) -> Result {
         request.with_default("RUNS", "3").with_settings(&["DISK=1", "TEST=Test.*", "ARGS=--extra"]);
     tests.run_targets(&["test-2", "test-3", "test-4"])?;
     request.with_settings(&["DISK=1", "FAULTS=1", "ARGS="]).run_targets(&["explore-2", "explore-3"])
-}
-
-/// Implements `make check-compat`: compares the public interfaces with an earlier commit.
-pub(crate) fn check_compat(request: &MakeInvocation) -> Result {
-    let mut script = Command::new("tests/stored-data/interfaces.sh");
-    script.arg(BuildConfiguration::without_replacements(request)?.target_dir.join("compat"));
-    script.args(request.get("BASE")).replace_process()
 }
 
 /// Implements `make bench-peers`: compares our puts per second with openraft's.
