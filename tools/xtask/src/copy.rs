@@ -28,8 +28,8 @@ const MAPREDUCE_CRATE_NAME: &str = "mapreduce";
 /// The folder from which the crate of a blank handout of Lab 1 is made. Handouts do not have it.
 const BLANK_MAPREDUCE_FOLDER: &str = "tools/handout/blank-solutions/mapreduce";
 /// Large folders that no build reads.
-const UNCOPIED_FOLDERS: [&str; 4] =
-    ["cluster-data", "docs/book", "tests/solutions", "tests/mutants"];
+const UNCOPIED_FOLDERS: [&str; 5] =
+    ["cluster-data", "docs/book", "real/target", "tests/solutions", "tests/mutants"];
 /// The name and folder of the empty crate whose version identifies a copy.
 const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The

@@ -112,7 +112,7 @@ pub const SLOW_CHECKS: [&str; 5] =
     ["check-grade", "check-zoo", "test-cluster", "check-disks", "check-explore"];
 
 /// The folder of the tests of the real servers. Handouts have no real servers.
-pub const REAL_SERVER_TESTS_FOLDER: &str = "tests/real-servers";
+pub const REAL_PROGRAMS_FOLDER: &str = "real";
 /// The folder of the tools for course staff. Handouts do not have it.
 pub const STAFF_TOOLS_FOLDER: &str = "tools/staff";
 /// A folder that exists only if the workspace has the alternative solutions.
@@ -187,7 +187,7 @@ const STUDENT_TARGETS: &[Target] = &[
         .with_required_path("mapreduce")
         .with_variables(&[("CORPUS=folder", "count your own *.txt files (default: sample texts)")]),
     Target::new("cluster", "Start real servers on this machine, for redis-cli and kvctl")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER)
+        .with_required_path(REAL_PROGRAMS_FOLDER)
         .with_variables(&[
             ("LAB=3", "3 or 4"),
             ("DATA=folder", "where the servers store their data"),
@@ -329,10 +329,10 @@ const MAINTAINER_TARGETS: &[Target] = &[
     Target::new("verify", "Check formatting, lints and documentation without changing anything"),
     Target::new("fix", "Apply the fixes of clippy and rustfmt"),
     Target::new("test-cluster", "Test the real servers and their storage, with half a minute of random faults per lab")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER)
+        .with_required_path(REAL_PROGRAMS_FOLDER)
         .with_variables(&[("TEST=clients", "only the tests whose names contain this text")]),
     Target::new("test-disk", "Test storage on disk against truncated logs and power failures")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER),
+        .with_required_path(REAL_PROGRAMS_FOLDER),
     Target::new("test-fixtures", "Run the labs' tests on the alternative solutions in tests/solutions")
         .with_required_path(CLASSIC_RAFT_FOLDER)
         .with_variables(&[("RUNS=2", "runs per test")]),
@@ -352,7 +352,7 @@ const MAINTAINER_TARGETS: &[Target] = &[
     Target::new("check-zoo", "Test that the trace tools find the first wrong event in some mutants")
         .with_required_path(STAFF_TOOLS_FOLDER),
     Target::new("check-disks", "Run the tests of Labs 2 to 4 on simulated disks that lose unsynced data")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER)
+        .with_required_path(REAL_PROGRAMS_FOLDER)
         .with_variables(&[("RUNS=3", "runs per test")]),
     Target::new("check-explore", "Run the small scenarios of Labs 2 to 4 with every possible single fault")
         .with_required_path(CLASSIC_RAFT_FOLDER),
@@ -360,7 +360,7 @@ const MAINTAINER_TARGETS: &[Target] = &[
         .with_required_path(STAFF_TOOLS_FOLDER)
         .with_variables(&[("PARTS='2A blank-3'", "only these handouts")]),
     Target::new("torture", "Kill and disconnect real servers, then check that all answers were linearizable")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER)
+        .with_required_path(REAL_PROGRAMS_FOLDER)
         .with_variables(&[
             ("LAB=3", "3 or 4"),
             ("MINUTES=5", "how long to run"),
@@ -377,11 +377,11 @@ const MAINTAINER_TARGETS: &[Target] = &[
             ("PARTS=start", "measure only some of: start test edit write"),
         ]),
     Target::new("bench-cluster", "Compare the real servers with etcd on the same disk (needs etcd)")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER),
+        .with_required_path(REAL_PROGRAMS_FOLDER),
     Target::new("bench-peers", "Compare puts per second with openraft")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER)
+        .with_required_path(REAL_PROGRAMS_FOLDER)
         .with_variables(&[("ARGS='64 256'", "the numbers of clients")]),
     Target::new("bench-engines", "Compare our log with general-purpose storage engines")
-        .with_required_path(REAL_SERVER_TESTS_FOLDER)
+        .with_required_path(REAL_PROGRAMS_FOLDER)
         .with_variables(&[("ARGS=folder", "a folder on the disk to measure")]),
 ];

@@ -11,7 +11,7 @@ use xtask::{
     OFFICIAL_TESTS_PREFIX,
     cargo::Metadata,
     exit,
-    targets::{self, REAL_SERVER_TESTS_FOLDER, STAFF_TOOLS_FOLDER},
+    targets::{self, REAL_PROGRAMS_FOLDER, STAFF_TOOLS_FOLDER},
     workspace::WorkspaceKind,
 };
 
@@ -227,7 +227,7 @@ pub(crate) fn verify(request: &MakeInvocation) -> Result {
     let build = BuildConfiguration::without_replacements(request)?;
     let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
     flags.extend(
-        Path::new(REAL_SERVER_TESTS_FOLDER)
+        Path::new(REAL_PROGRAMS_FOLDER)
             .is_dir()
             .then(|| format!("--features={REAL_SERVER_CARGO_FEATURES},{DISK_FEATURES}")),
     );
@@ -273,7 +273,7 @@ pub(crate) fn run_benchmarks(request: &MakeInvocation) -> Result {
         .cargo_command("bench")
         .args(["--workspace", "--bench", "*"])
         .run()?;
-    if Path::new(REAL_SERVER_TESTS_FOLDER).is_dir() {
+    if Path::new(REAL_PROGRAMS_FOLDER).is_dir() {
         request.with_settings(&["ARGS="]).run_targets(&["bench-peers"])
     } else {
         Ok(())
