@@ -3,26 +3,31 @@
 
 use std::{
     env,
-    fs::{self, File},
+    fs::File,
     io::{BufWriter, Write},
 };
 
-use anyhow::{Context, Result};
+use anyhow::{Result, ensure};
 use mapreduce::{Values, apps};
 
 fn main() -> Result<()> {
-    let mut arguments = env::args().skip(1);
-    let name = arguments
-        .next()
-        .with_context(|| format!("usage: mrsequential APP FILE...\n{}", apps::list()))?;
-    let app = apps::application(&name)?;
+    let arguments: Vec<String> = env::args().skip(1).collect();
+    ensure!(
+        arguments.len() >= 2 && !arguments.iter().any(|argument| argument.starts_with('-')),
+        "usage: mrsequential APP FILE... (without options)\n{}",
+        apps::list()
+    );
+    let app = apps::application(&arguments[0])?;
+
     let mut pairs: Vec<(String, String)> = Vec::new();
-    for file in arguments {
-        let contents = fs::read(&file).with_context(|| format!("cannot read {file}"))?;
-        app.map(&file, &contents, &mut |key, value| pairs.push((key.to_owned(), value.to_owned())));
+    for file in &arguments[1..] {
+        let contents = app.read_input(file)?;
+        app.map(file, &contents, &mut |key, value| pairs.push((key.to_owned(), value.to_owned())));
     }
+
     // Sorting puts all pairs with the same key next to each other.
     pairs.sort_unstable();
+
     let mut out = BufWriter::new(File::create("mr-out-0")?);
     for group in pairs.chunk_by(|one, next| one.0 == next.0) {
         let key = &group[0].0;

@@ -2,11 +2,12 @@
 
 use std::env;
 
-use anyhow::Context;
+use anyhow::{Result, bail};
 use mapreduce::apps;
 
-fn main() -> anyhow::Result<()> {
-    let name =
-        env::args().nth(1).with_context(|| format!("usage: mrworker APP\n{}", apps::list()))?;
-    mapreduce::work(&*apps::application(&name)?)
+fn main() -> Result<()> {
+    match &env::args().skip(1).collect::<Vec<_>>()[..] {
+        [name] if !name.starts_with('-') => mapreduce::work(&*apps::application(name)?),
+        _ => bail!("usage: mrworker APP (without options)\n{}", apps::list()),
+    }
 }

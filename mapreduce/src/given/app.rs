@@ -1,5 +1,9 @@
 //! The [`Application`] trait: the map and reduce functions that a student writes.
 
+use std::fs;
+
+use anyhow::{Context, Result, ensure};
+
 use crate::Values;
 
 /// The callback through which a map function emits its pairs: `emit(key, value)`.
@@ -53,7 +57,7 @@ pub trait Application: Send + Sync {
         None
     }
 
-    /// Returns where `--split-bytes` may cut an input file.
+    /// Returns where an input file may be cut, if a job splits large files.
     fn border(&self) -> Border {
         Border::Whole
     }
@@ -72,10 +76,28 @@ pub trait Application: Send + Sync {
     }
 
     /// Returns whether `map` splits its input with [`for_each_word`](crate::for_each_word). If so,
-    /// the input must be valid text, and a note names each input file in which a combining mark is
-    /// split from its letter.
+    /// the input must be valid text.
     fn splits_words(&self) -> bool {
         false
+    }
+}
+
+impl dyn Application + '_ {
+    /// Reads an input file for [`Application::map`]. If the application needs text, the file is
+    /// converted to UTF-8 without a byte order mark.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read, or if the application needs text and the file is neither
+    /// UTF-8 nor UTF-16 with a byte order mark.
+    pub fn read_input(&self, file: &str) -> Result<Vec<u8>> {
+        let cannot_read = || format!("cannot read {file}");
+        let bytes = fs::read(file).with_context(cannot_read)?;
+        if !self.needs_text() && !self.needs_valid_utf8() {
+            return Ok(bytes);
+        }
+        let text = plain_text::decode(&bytes).with_context(cannot_read)?;
+        ensure!(!text.contains('\0'), "{file} is not text, because it contains a NUL character");
+        Ok(text.into_owned().into_bytes())
     }
 }
 

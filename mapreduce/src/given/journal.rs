@@ -46,11 +46,15 @@ pub enum Event {
 }
 
 /// The journal file, if one was requested.
-pub(crate) struct Journal(Option<File>);
+#[derive(Debug)]
+pub struct Journal(Option<File>);
 
 impl Journal {
     /// Opens the file for appending.
-    pub(crate) fn open(path: Option<&Path>) -> Result<Self> {
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written.
+    pub fn open(path: Option<&Path>) -> Result<Self> {
         let open = |path: &Path| {
             let file = OpenOptions::new().create(true).append(true).open(path);
             file.with_context(|| format!("cannot write the journal {}", path.display()))
@@ -59,7 +63,7 @@ impl Journal {
     }
 
     /// Appends an event with the current time.
-    pub(crate) fn note(&self, worker: Option<u32>, event: Event) {
+    pub fn note(&self, worker: Option<u32>, event: Event) {
         let Some(mut file) = self.0.as_ref() else { return };
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         let line =

@@ -6,4 +6,4 @@ pub mod apps;
 pub mod corpus;
 pub mod journal;
 pub(crate) mod values;
-pub(crate) mod words;
+pub mod words;

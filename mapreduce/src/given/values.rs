@@ -39,6 +39,7 @@ impl Values {
     ///
     /// # Panics
     /// Panics if the value is 4 GiB or larger. Intermediate files could not store it either.
+    #[inline]
     pub fn push(&mut self, value: &str) {
         self.text.push_str(value);
         self.lengths.push(length(value));
@@ -47,7 +48,8 @@ impl Values {
     /// Merges `times` occurrences of `value` into the single stored value, creating that value if
     /// there is none. `combine` is the application's `Combiner`, whose type is spelled out so that
     /// this module does not depend on applications.
-    pub(crate) fn merge(
+    #[inline]
+    pub fn merge(
         &mut self,
         value: &str,
         mut times: u64,
@@ -63,13 +65,16 @@ impl Values {
         self.lengths[0] = length(&self.text);
     }
 
-    pub(crate) fn clear(&mut self) {
+    /// Removes all values, and keeps the allocations.
+    #[inline]
+    pub fn clear(&mut self) {
         self.text.clear();
         self.lengths.clear();
     }
 }
 
 /// Returns the length of a key or a value in its stored form.
+#[inline]
 pub(crate) fn length(text: &str) -> u32 {
     u32::try_from(text.len()).expect("keys and values are smaller than 4 GiB")
 }

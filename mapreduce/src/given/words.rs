@@ -25,10 +25,15 @@ const fn repeat_in_every_byte(byte: u8) -> u64 {
 static LETTERS: LazyLock<Category> = LazyLock::new(|| Category::new("L"));
 
 /// A general category of Unicode, as ranges in ascending order.
-pub(crate) struct Category(Vec<(char, char)>);
+#[derive(Debug)]
+pub struct Category(Vec<(char, char)>);
 
 impl Category {
-    pub(crate) fn new(name: &str) -> Self {
+    /// Returns the category with this abbreviation, such as `L`.
+    ///
+    /// # Panics
+    /// Panics if there is no such category.
+    pub fn new(name: &str) -> Self {
         let parsed = regex_syntax::parse(&format!(r"\p{{{name}}}"))
             .expect("the name is that of a Unicode category");
         let regex_syntax::hir::HirKind::Class(regex_syntax::hir::Class::Unicode(class)) =
@@ -39,13 +44,15 @@ impl Category {
         Self(class.ranges().iter().map(|range| (range.start(), range.end())).collect())
     }
 
-    pub(crate) fn contains(&self, character: char) -> bool {
+    /// Returns whether `character` belongs to the category.
+    pub fn contains(&self, character: char) -> bool {
         let index = self.0.partition_point(|(_, last)| *last < character);
         self.0.get(index).is_some_and(|(first, _)| *first <= character)
     }
 }
 
-pub(crate) fn is_letter(letter: char) -> bool {
+/// Returns whether a word may contain this character.
+pub fn is_letter(letter: char) -> bool {
     if letter.is_ascii() { letter.is_ascii_alphabetic() } else { LETTERS.contains(letter) }
 }
 

@@ -3,6 +3,8 @@
 
 use std::{fs, path::Path};
 
+use xtask::copy::MAPREDUCE_STARTING_PATHS;
+
 use crate::{Error, Files, HandoutScope, Lab, white_box, workspace};
 
 /// The empty implementations, with one folder for each solution crate.
@@ -46,7 +48,10 @@ pub(crate) fn replace_with_blank_solutions(
 ) -> Result<(), Error> {
     for lab in scope.students_labs() {
         let mut kept = lab.course_table_entry().provided.to_vec();
-        // Students start with our version of this file, but may change it.
+        // Students start with our version of these files, but may change them.
+        if lab.first_lab_with_same_solution() == Lab::MAPREDUCE {
+            kept.extend(MAPREDUCE_STARTING_PATHS);
+        }
         kept.extend((lab == Lab::SHARDKV).then_some("src/place.rs"));
         replace_solution(files, lab, &workspace.join(folder(lab)), &kept)?;
         // Lab 4B's white-box tests use only the internals of the shard controller, so they stay if

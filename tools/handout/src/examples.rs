@@ -20,7 +20,7 @@ const EXAMPLES: [(&str, Lab); 6] = [
 ];
 
 /// The examples that use the internals of the reference solution.
-const WHITE_BOX_EXAMPLES: [&str; 2] = ["lab_1", "lab_3b"];
+const WHITE_BOX_EXAMPLES: [&str; 1] = ["lab_3b"];
 
 /// Removes the examples for labs that are not present, and the white-box examples for labs whose
 /// solution has a design of its own. The remaining code compiles without them.

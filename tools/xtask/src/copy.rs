@@ -21,12 +21,13 @@ use crate::{
     files::{self, FolderSynchronizer, OriginalPathByCopyPath},
     fingerprints::ChangedPackages,
     freshness::hash_of,
+    targets::REAL_PROGRAMS_FOLDER,
 };
 
 const MANIFEST_FILE_NAME: &str = "Cargo.toml";
 const MAPREDUCE_CRATE_NAME: &str = "mapreduce";
-/// The folder from which the crate of a blank handout of Lab 1 is made. Handouts do not have it.
-const BLANK_MAPREDUCE_FOLDER: &str = "tools/handout/blank-solutions/mapreduce";
+/// The paths in Lab 1's crate that a blank handout has too, besides the provided ones.
+pub const MAPREDUCE_STARTING_PATHS: [&str; 2] = ["src/bin", "src/rpc.rs"];
 /// Large folders that no build reads.
 const UNCOPIED_FOLDERS: [&str; 5] =
     ["cluster-data", "docs/book", "real/target", "tests/solutions", "tests/mutants"];
@@ -66,13 +67,14 @@ pub struct Replacement {
 
 impl Replacement {
     /// Returns whether the folder is not a whole crate, but has only the files that a student
-    /// writes in a blank handout of Lab 1, and the workspace at `root` can add the others.
+    /// writes in a blank handout of Lab 1, and the workspace at `root` can add the others. A
+    /// handout cannot, because its learner may have changed them.
     pub fn is_partial_mapreduce(&self, root: &Path) -> bool {
         let has = |path| root.join(&self.folder).join(path).is_file();
         self.name == MAPREDUCE_CRATE_NAME
             && has("src/lib.rs")
             && !has(MANIFEST_FILE_NAME)
-            && root.join(BLANK_MAPREDUCE_FOLDER).is_dir()
+            && root.join(REAL_PROGRAMS_FOLDER).is_dir()
     }
 }
 
@@ -236,7 +238,7 @@ impl WorkspaceCopy {
     /// copy builds with the replacement crates.
     fn adapt_manifest(&self, name: &Path, manifest: &str) -> String {
         let is_in = |folder: &str| name.parent() == Some(Path::new(folder));
-        if is_in("") {
+        if is_in("") || is_in(REAL_PROGRAMS_FOLDER) {
             return without_version_requirements(manifest);
         }
         let replaced_labs = self.replaced.iter().copied().filter_map(course::lab_of_crate);
@@ -294,12 +296,10 @@ fn reference_solution_folder(name: &'static str) -> &'static str {
 /// Returns the files that a student does not write in a blank handout of Lab 1: the programs, the
 /// RPC module, the folder `given` and, as in grading, the reference's manifest.
 fn provided_mapreduce_files(root: &Path) -> io::Result<OriginalPathByCopyPath> {
-    let list = |from: &Path, to: &Path| files::list_files_to_copy(&root.join(from), to, &|_| false);
     let folder = Path::new(reference_solution_folder(MAPREDUCE_CRATE_NAME));
-    let (given, manifest) = (folder.join("src/given"), folder.join(MANIFEST_FILE_NAME));
-    let mut files = list(Path::new(BLANK_MAPREDUCE_FOLDER), folder)?;
-    files.extend(list(&given, &given)?);
-    files.insert(manifest.clone(), root.join(manifest));
+    let paths = [&MAPREDUCE_STARTING_PATHS[..], &["src/given", MANIFEST_FILE_NAME]].concat();
+    let mut files = files::list_files_to_copy(&root.join(folder), folder, &|_| false)?;
+    files.retain(|file, _| paths.iter().any(|path| file.starts_with(folder.join(path))));
     Ok(files)
 }
 

@@ -136,7 +136,7 @@ const TEST_TARGET_VARIABLES: VariableDescriptions = &[
         "RAFT=NAME",
         "use tests/solutions/NAME-raft; RAFT=stand-in gives an unsharded service an in-memory log",
     ),
-    ("MAPREDUCE=classic", "test the plain solution of Lab 1 (not in handouts)"),
+    ("MAPREDUCE=actor", "test another solution of Lab 1 (not in handouts)"),
 ];
 
 /// The targets that `make help` lists under "Do a lab".

@@ -2,13 +2,11 @@
 //!
 //! The tests and their harness are in the crate `mapreduce-tests`, which depends on no lab. An edit
 //! of the solution therefore recompiles only this crate. [`interface`] has the programs that the
-//! tests require, and `inside` has the tests that depend on the reference solution's design.
+//! tests require.
 //!
 //! To write your own test, use [`JobHarness`] and [`Case::on_real_clock`]. The page *A test of your
 //! own* has an example.
 
-#[cfg(feature = "inside")]
-mod inside;
 mod solution;
 
 pub use mapreduce_tests::{Process, interface};
@@ -23,8 +21,5 @@ pub type JobHarness = mapreduce_tests::Harness<LinkedSolution>;
 /// Returns all tests of Lab 1, in the order of the course's script.
 pub fn cases() -> Vec<Case> {
     mapreduce_tests::register(&LinkedSolution);
-    let cases = mapreduce_tests::cases();
-    #[cfg(feature = "inside")]
-    let cases = [cases, inside::cases()].concat();
-    cases
+    mapreduce_tests::cases()
 }

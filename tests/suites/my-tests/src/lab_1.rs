@@ -1,6 +1,6 @@
 //! Lab 1: a job with custom input.
 
-use mapreduce_suite::JobHarness;
+use mapreduce_suite::{JobHarness, interface::SOCKET};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -12,14 +12,14 @@ pub(crate) const CASES: &[Case] = cases! {
 async fn mine_1(sim: Sim) {
     let rig = JobHarness::new(&sim, "TestMine1");
     let files = [rig.write_input("one.txt", "to be or not"), rig.write_input("two.txt", "to be")];
-    let coordinator = rig.start_coordinator_for_files(&files, &["--workers=3"]);
-    let workers = [(); 3].map(|()| rig.start_worker_with_connect_retry("wc", &[]));
+    let coordinator = rig.start_coordinator_for_files(&files, &[]);
+    rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
+    let workers = [(); 3].map(|()| rig.start_single_threaded_worker("wc"));
     rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
     let counts = rig.merged_output_lines();
     rig.check(
         counts == ["be 2", "not 1", "or 1", "to 2"],
         &format!("--- the counts are {counts:?}"),
     );
-    rig.check_no_leftover_files();
     rig.report_passed();
 }
