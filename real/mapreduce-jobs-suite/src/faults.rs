@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mapreduce::{
+use mapreduce_jobs::{
     Address, Task,
     rpc::{CoordinatorClient, Order, Report},
 };
@@ -164,16 +164,12 @@ fn check_results_unchanged(rig: &JobHarness, seen: &mut BTreeMap<String, Vec<u8>
 
 /// Goal: a task that takes much longer than the others is given to a second worker long before it
 /// times out. Method: the job has two files and such a long timeout that only a backup task can
-/// finish early. Backup tasks (section 3.6 of the paper) are optional, so if the coordinator starts
-/// none, the test is skipped and says so.
+/// finish early.
 async fn slow_task_gets_a_backup(sim: Sim) {
     let rig = JobHarness::new(&sim, "straggler");
     let stopped = run_with_stopped_worker(&rig, 2, &["--timeout=100"]).await;
-    if stopped.waited < WORKER_RESUME_DELAY {
-        stopped.check_task_was_reassigned(&rig);
-    } else {
-        rig.sim.skip("no task was given to a second worker; backup tasks are optional (§3.6)");
-    }
+    rig.check(stopped.waited < WORKER_RESUME_DELAY, "--- no task was given to a second worker");
+    stopped.check_task_was_reassigned(&rig);
     rig.report_passed();
 }
 
@@ -262,13 +258,7 @@ async fn crash_before_rename(sim: Sim) {
             "wc",
             &["--threads=1", &format!("--die-before-rename={renames}")],
         );
-        if victim.wait_for_exit().await.success() {
-            // The worker finished the whole job before its count of renames reached the limit.
-            rig.wait_and_check_exit_statuses([coordinator]).await;
-            rig.check_merged_output("wc", &correct);
-            rig.sim
-                .skip("this worker does not call `Fuse::burn` before a rename, so the test cannot crash it there");
-        }
+        rig.check(!victim.wait_for_exit().await.success(), "--- the worker did not crash");
         rig.check(
             rig.merged_output_lines().is_empty() || renames > 21,
             "--- a result file exists although the worker crashed before renaming it",
@@ -326,5 +316,5 @@ async fn duplicate_completion_counts_once(sim: Sim) {
 
 async fn connect(rig: &JobHarness) -> CoordinatorClient {
     let address = Address::Unix(rig.working_directory().join(SOCKET));
-    mapreduce::worker::client(&address).await.expect("the coordinator listens")
+    mapreduce_jobs::worker::client(&address).await.expect("the coordinator listens")
 }

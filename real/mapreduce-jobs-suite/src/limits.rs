@@ -40,16 +40,6 @@ async fn job_completes_with_few_file_descriptors(sim: Sim) {
             &to_owned_arguments(&["--retry=20", "--no-combine", work, "wc"]),
         );
         let ends = [coordinator.wait_for_exit().await, worker.wait_for_exit().await];
-        if worker.output().contains("Too many open files") {
-            rig.check(
-                rig.merged_output_lines().is_empty(),
-                "--- the job failed, but left result files behind",
-            );
-            rig.sim.skip(
-                "this solution opens all files of a task at once, which is allowed, and it \
-                 reported that the limit on open files is too low",
-            );
-        }
         for (process, status) in [&coordinator, &worker].into_iter().zip(ends) {
             ExpectedExit::success(&[]).check(&rig, process, Some(status));
         }

@@ -1,5 +1,5 @@
-//! Tests that use options of the reference solution's programs. Other solutions may not have these
-//! options, so the feature `inside` is off for them, and the tests are left out.
+//! The tests of Lab 1, and tests of the options and guarantees that only `mapreduce-jobs` has. They
+//! start the programs that are in the same folder as this one.
 
 mod bad_input;
 mod exit;
@@ -10,9 +10,25 @@ mod own_files;
 mod shapes;
 mod texts;
 
-use simulator::Case;
+use std::{io, path::Path, process::ExitCode};
 
-pub(super) fn cases() -> Vec<Case> {
+use mapreduce_tests::Adapter;
+
+/// Provides the input of the jobs.
+struct Books;
+
+impl Adapter for Books {
+    fn generate_books(&self, folder: &Path, seed: u64) -> io::Result<()> {
+        mapreduce_jobs::corpus::generate(folder, seed)
+    }
+
+    fn workspace(&self) -> &Path {
+        Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
+    }
+}
+
+fn main() -> ExitCode {
+    mapreduce_tests::register(&Books);
     let tables = [
         shapes::CASES,
         options::CASES,
@@ -22,5 +38,6 @@ pub(super) fn cases() -> Vec<Case> {
         own_files::CASES,
         texts::CASES,
     ];
-    tables.concat().into_iter().map(|case| case.white_box().on_real_clock()).collect()
+    let own = tables.concat().into_iter().map(|case| case.white_box().on_real_clock());
+    simulator::suite_main(mapreduce_tests::cases().into_iter().chain(own).collect())
 }

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use mapreduce::journal::{self, Event};
+use mapreduce_jobs::journal::{self, Event};
 use mapreduce_tests::JobHarness;
 use simulator::{Case, Sim, cases};
 
@@ -92,9 +92,6 @@ async fn json_summary_describes_the_job(sim: Sim) {
         &format!("--- the summary should report {written} output bytes: {output}"),
     );
     rig.wait_and_check_exit_statuses([worker]).await;
-    if number("attempts") == Some(0) {
-        rig.sim.skip("this scheduler does not count its attempts, which is optional");
-    }
     let found = ["attempts", "redispatched", "backups"].map(number);
     rig.check(found == [maps + 10, 0, 0].map(Some), &format!("--- the summary should report one attempt per task, and no reassigned or backup tasks: {output}"));
     rig.report_passed();

@@ -348,11 +348,6 @@ async fn job_resumes_from_first_release_checkpoint(sim: Sim) {
         rig.start_coordinator_for_files(&inputs, &["--reducers=1", "--checkpoint=save", "--json"]);
     let worker = rig.start_worker_with_connect_retry("wc", &[]);
     let status = coordinator.wait_for_exit().await;
-    let output = coordinator.output();
-    if status.success() && output.contains("\"attempts\":0") {
-        rig.wait_and_check_exit_statuses([worker]).await;
-        rig.sim.skip("this scheduler does not count its attempts, which is optional");
-    }
     ExpectedExit::success(&["\"attempts\":2"]).check(&rig, &coordinator, Some(status));
     rig.wait_and_check_exit_statuses([worker]).await;
     rig.check(

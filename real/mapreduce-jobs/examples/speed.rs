@@ -2,8 +2,9 @@
 //! same machine. Each repetition of the measurement times both.
 //!
 //! ```text
-//! cargo build --release -p mapreduce --bins
-//! cargo run --release -p mapreduce --example speed -- FILE...
+//! cd real
+//! cargo build --release -p mapreduce-jobs --bins
+//! cargo run --release -p mapreduce-jobs --example speed -- FILE...
 //! ```
 //!
 //! The given files are repeated to make three inputs: 198 MB in eight files, 198 MB in a single

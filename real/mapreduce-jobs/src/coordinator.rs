@@ -11,11 +11,13 @@ use std::{
 
 use tokio::{sync::watch, time::Instant};
 
-pub use crate::real_jobs::coordinator_process::{Options, run};
+pub use crate::coordinator_process::{Options, run};
 use crate::{
     Assignment, Scheduler, Settings, Task, WorkerId,
-    real_jobs::{job::Job, statistics::Statistics, workplace::Workplace},
+    job::Job,
     rpc::{Order, Report},
+    statistics::Statistics,
+    workplace::Workplace,
 };
 
 /// The longest time that a worker's request for a task goes unanswered.
@@ -61,7 +63,6 @@ impl Service {
         Self { job, place, start: Instant::now(), state, changes: watch::Sender::new(()) }
     }
 
-    // lab: 1
     /// Returns the next order for `worker`: a task that the [`Scheduler`] assigns, or the order to
     /// exit once the job has ended. While there is nothing to do, this waits for a change or for
     /// the next deadline. After `WAIT_MAX` it tells the worker to wait, and the worker asks again.
@@ -95,7 +96,6 @@ impl Service {
         }
     }
 
-    // lab: 1
     /// Handles a worker's report, ignoring reports for other jobs. A report that is new to the
     /// [`Scheduler`] is counted (`Statistics::count_task`), is saved (`Job::save`, without the
     /// lock), and wakes the waiting workers. When all tasks are done, the job ends

@@ -17,22 +17,20 @@ use anyhow::{Result, bail};
 use futures::StreamExt;
 use tarpc::server::{BaseChannel, Channel};
 
-use super::{
+use crate::{
+    Address, Settings, Summary, Task, WorkerId,
+    coordinator::{End, Service},
     descriptors,
     greeting::{self, ProcessId},
     input,
     job::Job,
+    journal::{Event, Journal},
     progress::Progress,
+    rpc::{Coordinator, Order, Report},
     signals::Interruption,
     statistics,
     transport::{Listener, REPLY, REQUEST, Wire, transport},
     workplace::{self, Held, Workplace},
-};
-use crate::{
-    Address, Settings, Summary, Task, WorkerId,
-    coordinator::{End, Service},
-    journal::{Event, Journal},
-    rpc::{Coordinator, Order, Report},
 };
 
 /// How long the coordinator waits, after the job has ended, for workers that have not learned of

@@ -7,18 +7,13 @@ use std::{
 };
 
 use anyhow::{Context, Result};
+use mapreduce::ihash;
 use tempfile::{Builder, NamedTempFile};
 
 /// Returns the reduce partition of `key`. Like the course, this uses the FNV-1a hash without its
 /// highest bit.
 pub fn partition(key: &str, count: u32) -> u32 {
     ihash(key) % count
-}
-
-/// Returns the FNV-1a hash of `key` without its highest bit, like the course's `ihash`.
-pub(crate) fn ihash(key: &str) -> u32 {
-    let fold = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    key.bytes().fold(0x811c_9dc5, fold) & 0x7fff_ffff
 }
 
 /// Returns the name of the file that map task `map` writes for reduce task `reduce`.

@@ -16,7 +16,7 @@ use anyhow::{Context, Result, bail, ensure};
 use labgob::Tag;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{Values, collect::Group, values::length};
+use crate::{Values, collect::Group};
 
 pub(crate) mod rounds;
 
@@ -46,10 +46,8 @@ struct Block {
     lengths: Vec<u32>,
 }
 
-// lab: 1
 /// Writes one file: the header, then one record per value, in the order given. Returns the number
-/// of bytes written. Any format that [`Reader`] can read will do (§3.1, steps 4 and 5). The fields
-/// of `Block` and `Reader` suit the reference format, and you may change them.
+/// of bytes written.
 pub(crate) fn write(file: &mut File, header: Header, groups: &[Group<'_>]) -> Result<u64> {
     let records = groups.iter().map(|(_, values)| values.len() as u64).sum();
     let mut out = Output::begin(file, header, records)?;
@@ -67,7 +65,6 @@ struct Output<'f> {
 }
 
 impl<'f> Output<'f> {
-    // lab: 1, helper
     /// Starts a file that will contain `records` records.
     fn begin(file: &'f mut File, header: Header, records: u64) -> Result<Self> {
         let file = BufWriter::with_capacity(2 * BLOCK_BYTES, file);
@@ -76,16 +73,15 @@ impl<'f> Output<'f> {
         Ok(out)
     }
 
-    // lab: 1, helper
     /// Appends a record.
     fn record(&mut self, key: &str, value: &str) -> Result<()> {
         self.block.text.push_str(key);
         self.block.text.push_str(value);
+        let length = |text: &str| u32::try_from(text.len()).expect("a record is below 4 GiB");
         self.block.lengths.extend([length(key), length(value)]);
         if self.block.text.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
     }
 
-    // lab: 1, helper
     /// Writes the block and begins the next one.
     fn end_block(&mut self) -> Result<()> {
         let mut block = std::mem::take(&mut self.block);
@@ -96,7 +92,6 @@ impl<'f> Output<'f> {
         Ok(())
     }
 
-    // lab: 1, helper
     /// Writes the remaining records and returns the size of the file in bytes.
     fn finish(mut self) -> Result<u64> {
         if !self.block.lengths.is_empty() {
@@ -106,7 +101,6 @@ impl<'f> Output<'f> {
         Ok(self.bytes)
     }
 
-    // lab: 1, helper
     /// Writes one frame: a length, followed by the labgob encoding of `value`.
     fn write_frame<T: Serialize>(&mut self, tag: Tag, value: &T) -> Result<()> {
         let bytes = tag.encode(value)?;
@@ -118,8 +112,7 @@ impl<'f> Output<'f> {
     }
 }
 
-/// Reads one file record by record, keeping at most one block in memory. The fields suit the
-/// reference format; another format needs other fields.
+/// Reads one file record by record, keeping at most one block in memory.
 pub(crate) struct Reader {
     path: PathBuf,
     file: BufReader<File>,
@@ -135,7 +128,6 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    // lab: 1
     /// Opens a file and checks that it is the file that `header` describes.
     pub(crate) fn open(path: &Path, header: Header) -> Result<Self> {
         let file = File::open(path)
@@ -161,7 +153,6 @@ impl Reader {
         Ok(reader)
     }
 
-    // lab: 1
     /// Moves to the next record, which [`Reader::key`] and [`Reader::value`] then return. Returns
     /// false if there are no more records. A truncated file is an error.
     pub(crate) fn advance(&mut self) -> Result<bool> {
@@ -193,7 +184,6 @@ impl Reader {
         Ok(true)
     }
 
-    // lab: 1, helper
     /// Appends all values of `key` to `values`. Returns false if no more records follow.
     fn read_values_of_key(&mut self, key: &str, values: &mut Values) -> Result<bool> {
         while self.key() == key {
@@ -213,7 +203,6 @@ impl Reader {
         &self.block.text[self.middle..self.end]
     }
 
-    // lab: 1, helper
     /// Reads a frame that `write_frame` wrote.
     fn read_frame<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T> {
         let mut read = || -> Result<T> {
@@ -235,7 +224,6 @@ impl Reader {
     }
 }
 
-// lab: 1
 /// Calls `each` once for every key of all files, in byte order, with all its values (§3.1, step 5).
 ///
 /// The files are sorted already, so a merge is enough, and memory is bounded by the values of one

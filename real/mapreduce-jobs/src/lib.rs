@@ -1,4 +1,5 @@
-//! Lab 1: MapReduce with real coordinator and worker processes.
+//! MapReduce for your own files. It runs the applications of Lab 1, and adds the paper's
+//! refinements, checkpoints, TCP and large inputs to the lab's design.
 //!
 //! # Figure 1 of the paper, in words
 //!
@@ -34,12 +35,10 @@
 //! * **The coordinator exits or dies.** Workers exit when they find the connection closed, unless
 //!   they have `--retry`. An unfinished job must start over, unless it ran with `--checkpoint`.
 //!
-//! # What you can skip
+//! # The main types
 //!
-//! The folder `real_jobs` has the two entry points, [`coordinator::run`] and [`worker::run`], and
-//! `WorkerRpcHandler`, which receives the RPCs. You can skip the rest of it: the sockets, the
-//! options, checkpoints and text encodings. To read the other files, you only need to know what
-//! these of its types stand for:
+//! The entry points are [`coordinator::run`] and [`worker::run`], and `WorkerRpcHandler` receives
+//! the RPCs.
 //!
 //! | type | meaning |
 //! | --- | --- |
@@ -65,30 +64,38 @@
 //! *Skipping bad records* (§4.6) is not implemented either, and the ordering guarantee (§4.2) holds
 //! only within each output file.
 
+mod checkpoint;
 mod collect;
+pub mod command;
+mod contents;
 pub mod coordinator;
+mod coordinator_process;
+mod descriptors;
 mod files;
-mod given;
+mod greeting;
+mod input;
 mod intermediate;
-mod real_jobs;
+mod job;
+mod ownership;
+mod progress;
 pub mod rpc;
 mod scheduler;
+pub mod sequential;
+mod signals;
+mod statistics;
 mod task;
+mod task_checks;
+mod transport;
 pub mod worker;
-
-use given::{values, words};
-// The modules of `real_jobs` refer to each other by these paths.
-use real_jobs::{checkpoint, contents, greeting, input, ownership, progress, transport, workplace};
+mod worker_process;
+mod workplace;
 
 pub use files::partition;
-pub use given::{
-    app::{Application, Border, Combiner, Emit, Functions},
-    apps, corpus, journal,
-};
 pub use input::{Input, Split};
+pub use mapreduce::{
+    Application, Border, Combiner, Emit, Functions, Task, Values, apps, corpus, for_each_word,
+    journal, words,
+};
 pub use progress::Summary;
-pub use real_jobs::{command, sequential};
-pub use scheduler::{Assignment, Counts, Scheduler, Settings, Task, WorkerId};
+pub use scheduler::{Assignment, Counts, Scheduler, Settings, WorkerId};
 pub use transport::{Address, SOCKET_DEFAULT};
-pub use values::Values;
-pub use words::for_each_word;

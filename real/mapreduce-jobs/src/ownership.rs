@@ -11,10 +11,11 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
+use mapreduce::ihash;
 
 use crate::{
     Input,
-    files::{Pending, ihash, output_name, parent_of},
+    files::{Pending, output_name, parent_of},
     input::shown,
 };
 

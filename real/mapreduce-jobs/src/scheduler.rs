@@ -16,22 +16,15 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
+
+use crate::Task;
 
 /// A task gets a backup copy when it has run this many times as long as the median finished task.
 const STRAGGLER_TIME_FACTOR: u32 = 2;
 
 /// Identifies a worker.
 pub type WorkerId = u64;
-
-/// A task, identified by its phase and its index in that phase.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Task {
-    /// The map task of one split.
-    Map(u32),
-    /// The reduce task of one partition.
-    Reduce(u32),
-}
 
 /// The scheduler's answer to a worker that asks for a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,7 +112,6 @@ impl Scheduler {
         }
     }
 
-    // lab: 1
     /// Returns the next assignment for `worker` (§3.1): a task that no worker is running. Map tasks
     /// come first, and no reduce task is assigned until all map tasks are done. A task that is not
     /// reported within [`Settings::timeout`] becomes idle again ([`Scheduler::expire`]). The
@@ -152,7 +144,6 @@ impl Scheduler {
         Assignment::Run(if mapping { Task::Map(index) } else { Task::Reduce(index) })
     }
 
-    // lab: 1
     /// Records that some worker has completed `task`, and returns whether the report changed
     /// anything. It returns false for a duplicate report, for a task that does not exist, and for a
     /// reduce task while map tasks remain (§3.3).
@@ -169,7 +160,6 @@ impl Scheduler {
         }
     }
 
-    // lab: 1
     /// Gives up on workers that have been silent for too long (§3.3). A task that was assigned at
     /// least [`Settings::timeout`] ago and has not been reported can be given to another worker.
     pub fn expire(&mut self, now: Duration) {
@@ -177,14 +167,12 @@ impl Scheduler {
         self.drop_lost_attempts(|attempt| now.saturating_sub(attempt.since) >= timeout);
     }
 
-    // lab: 1
     /// Gives up on a worker that is known to have left, so that its tasks can be reassigned at
     /// once.
     pub fn forget(&mut self, worker: WorkerId) {
         self.drop_lost_attempts(|attempt| attempt.worker == worker);
     }
 
-    // lab: 1, helper
     /// Forgets the assignments for which `lost` returns true, in both phases, so that their tasks
     /// can be reassigned.
     fn drop_lost_attempts(&mut self, lost: impl Fn(&Attempt) -> bool) {
@@ -192,7 +180,6 @@ impl Scheduler {
         self.reduces.drop_lost_attempts(&lost);
     }
 
-    // lab: 1
     /// Returns the next time at which a task times out or becomes a straggler, if nothing else
     /// happens first. Returns `None` if no task is assigned.
     pub fn next_deadline(&self, now: Duration) -> Option<Duration> {
@@ -239,7 +226,6 @@ impl Phase {
         Self { left: entries.len(), entries, idle: (0..tasks).collect(), times: Vec::new() }
     }
 
-    // lab: 1, helper
     /// Marks a task as done. Returns false if it was already done or does not exist.
     fn finish(&mut self, index: u32, now: Duration) -> bool {
         let Some(entry) = self.entries.get_mut(index as usize).filter(|entry| !entry.done) else {
@@ -258,7 +244,6 @@ impl Phase {
         true
     }
 
-    // lab: 1, helper
     /// Forgets the assignments for which `lost` returns true. A task that no worker is running any
     /// more becomes idle.
     fn drop_lost_attempts(&mut self, lost: impl Fn(&Attempt) -> bool) {
@@ -272,7 +257,6 @@ impl Phase {
         }
     }
 
-    // lab: 1, helper
     /// Returns how long a task may run before it is a straggler. Returns `None` until half of the
     /// tasks are done and none is idle, because until then the normal duration is unknown or
     /// workers have more useful work to do.
@@ -282,7 +266,6 @@ impl Phase {
         late.then(|| settings.backup_after.max(STRAGGLER_TIME_FACTOR * *middle))
     }
 
-    // lab: 1, helper
     /// Returns the task that has run longest without a backup, among the stragglers that `worker`
     /// is not running itself.
     fn straggler(&self, worker: WorkerId, now: Duration, settings: Settings) -> Option<u32> {

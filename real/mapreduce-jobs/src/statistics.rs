@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use tokio::time::Instant;
 
-use super::{greeting::ProcessId, job::Job, progress::Snapshot};
-use crate::{Summary, Task, coordinator::State};
+use crate::{Summary, Task, coordinator::State, greeting::ProcessId, job::Job, progress::Snapshot};
 
 /// What the coordinator counts besides the states of the tasks.
 #[derive(Default)]

@@ -14,9 +14,11 @@ use crate::{
     Application, Split, Task,
     collect::Collector,
     files::{intermediate_name, output_name},
+    input,
     intermediate::{self, Header, rounds::Source},
-    real_jobs::{input, task_checks::TaskChecks, workplace::Workplace},
     rpc::TaskOrder,
+    task_checks::TaskChecks,
+    workplace::Workplace,
 };
 
 /// The application and settings with which a worker runs its tasks.
@@ -43,7 +45,6 @@ impl TaskRunner {
         }
     }
 
-    // lab: 1
     /// Runs map task `map`. Reads its input ([`TaskChecks::read_input`]), lets the application map
     /// it into a [`Collector`], and writes one intermediate file for each partition, at the path
     /// that [`Workplace::intermediate`] returns. Each file appears complete or not at all (§3.3).
@@ -67,7 +68,6 @@ impl TaskRunner {
         Ok(bytes)
     }
 
-    // lab: 1
     /// Runs reduce task `reduce`. Merges the intermediate files that all map tasks wrote for it,
     /// calls the application once per key, and writes a line `key result` for each key to the
     /// file at [`Workplace::result`]. That file appears complete or not at all (§3.3). Returns the

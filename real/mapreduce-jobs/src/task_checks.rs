@@ -13,12 +13,13 @@ use std::{
 use anyhow::{Context, Result, bail};
 use nix::sys::signal::{Signal, raise};
 
-use super::{
+use crate::{
+    Application, Split,
     contents::{self, Contents},
+    files::Pending,
     ownership,
     workplace::{RecordedInputs, Workplace},
 };
-use crate::{Application, Split, files::Pending};
 
 /// Protects a job from a worker with another application, and from inputs that change. Also
 /// protects the user's files from the job.

@@ -13,13 +13,11 @@ use std::{
 use anyhow::{Context, Result, anyhow, bail};
 use tarpc::context;
 
-pub use crate::real_jobs::worker_process::{
-    Options, client, run, run_named, run_when_coordinator_starts,
-};
+pub use crate::worker_process::{Options, client, run, run_named, run_when_coordinator_starts};
 use crate::{
-    real_jobs::worker_process::JobFinder,
     rpc::{CoordinatorClient, Order, Report, TaskOrder},
     task::TaskRunner,
+    worker_process::JobFinder,
 };
 
 /// A worker may be suspended for a while without harm, so calls have practically no deadline. A
@@ -42,7 +40,6 @@ pub(crate) enum ConnectionOutcome {
 }
 
 impl Worker {
-    // lab: 1
     /// Asks for a task, runs it, reports it, and asks again (§3.1), until the coordinator says that
     /// the job is over or the connection closes. A report that could not be delivered stays in
     /// `unsent` and is sent first on the next connection. If a task or the job fails, returns an
@@ -73,7 +70,6 @@ impl Worker {
         }
     }
 
-    // lab: 1
     /// Runs the task with `TaskRunner::run` on a thread that may block, in the folder that
     /// `JobFinder::find_job_files` returns, and returns its report. Returns `None` if the job is
     /// over, because no report is needed then. A panic in the application would recur on every
@@ -111,7 +107,6 @@ fn context_with_long_deadline() -> context::Context {
     context
 }
 
-// lab: 1, helper
 /// Returns the message of a panic.
 fn panic_text(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<String>().map(String::as_str);

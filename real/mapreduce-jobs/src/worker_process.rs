@@ -21,18 +21,16 @@ use tarpc::{
 };
 use tokio::time::Instant;
 
-use super::{
-    descriptors::{self, Budget},
-    task_checks::TaskChecks,
-    transport::{REPLY, REQUEST, Wire, connect, transport},
-    workplace::Workplace,
-};
 use crate::{
     Address, Application,
     apps::timeline::Call,
+    descriptors::{self, Budget},
     rpc::{CoordinatorClient, CoordinatorRequest, CoordinatorResponse},
     task::TaskRunner,
+    task_checks::TaskChecks,
+    transport::{REPLY, REQUEST, Wire, connect, transport},
     worker::{ConnectionOutcome, Worker},
+    workplace::Workplace,
 };
 
 /// The interval between attempts to connect or reconnect to the coordinator.

@@ -16,7 +16,7 @@ use std::{
 };
 
 use anyhow::Result;
-use mapreduce::{
+use mapreduce_jobs::{
     Address, Application, Emit, Functions, SOCKET_DEFAULT, Settings, Summary, Values, apps,
     command, coordinator, rpc::Order, sequential, worker,
 };
@@ -318,7 +318,7 @@ fn app_that_fails_in_reduce_phase() -> Box<dyn Application> {
     let reduced = AtomicUsize::new(0);
     Box::new(Functions {
         map: |_: &str, text: &[u8], emit: &mut Emit<'_>| {
-            mapreduce::for_each_word(text, |word| emit(word, "1"));
+            mapreduce_jobs::for_each_word(text, |word| emit(word, "1"));
         },
         reduce: move |_: &str, ones: &Values| {
             assert!(reduced.fetch_add(1, Ordering::Relaxed) < 2, "this task fails on purpose");

@@ -8,7 +8,7 @@ use std::{
 };
 
 use clap::Parser;
-use mapreduce::{Address, SOCKET_DEFAULT, Settings, command, coordinator};
+use mapreduce_jobs::{Address, SOCKET_DEFAULT, Settings, command, coordinator};
 
 /// Coordinates a MapReduce job over the given files.
 ///

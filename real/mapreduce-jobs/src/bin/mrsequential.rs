@@ -3,7 +3,7 @@
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
 use clap::Parser;
-use mapreduce::{apps, command, sequential};
+use mapreduce_jobs::{apps, command, sequential};
 
 /// Runs a MapReduce application in one process and writes mr-out-0.
 ///

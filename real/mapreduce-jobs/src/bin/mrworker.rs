@@ -3,7 +3,7 @@
 use std::{ffi::OsString, num::NonZeroUsize, process::ExitCode, time::Duration};
 
 use clap::Parser;
-use mapreduce::{Address, SOCKET_DEFAULT, apps, command, worker};
+use mapreduce_jobs::{Address, SOCKET_DEFAULT, apps, command, worker};
 
 /// Works for the coordinator of a MapReduce job until the job is done.
 ///

@@ -9,14 +9,12 @@ use tokio::io::AsyncReadExt;
 use super::*;
 use crate::{
     Address,
+    checkpoint::Checkpoint,
+    coordinator_process::{GRACE_MAX, Server},
+    greeting,
     journal::{self, Event, Journal},
-    real_jobs::{
-        checkpoint::Checkpoint,
-        coordinator_process::{GRACE_MAX, Server},
-        greeting,
-        transport::{Listener, REPLY, REQUEST, Wire, connect, transport},
-    },
     rpc::{CoordinatorClient, TaskOrder},
+    transport::{Listener, REPLY, REQUEST, Wire, connect, transport},
 };
 
 /// Creates the server for a job with one map task and one reduce task, in its own directory.

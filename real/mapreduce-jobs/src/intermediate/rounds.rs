@@ -6,7 +6,7 @@ use anyhow::Result;
 use tempfile::{NamedTempFile, TempPath};
 
 use super::{Header, Output, Reader, merge};
-use crate::{Values, real_jobs::workplace::Workplace};
+use crate::{Values, workplace::Workplace};
 
 /// A sorted file that is waiting to be merged. If the file is the temporary result of an earlier
 /// merge, dropping this value removes it.
@@ -24,7 +24,6 @@ impl Source {
     }
 }
 
-// lab: 1, helper
 /// Works like [`merge`], but reads at most `open_max` files at a time, and has at most one more
 /// open for writing. If there are more files, it works in rounds, each of which merges several
 /// sorted files into one.
@@ -40,7 +39,6 @@ pub(crate) fn merge_in_rounds(
     merge(open_readers(&Vec::from(sources))?, each)
 }
 
-// lab: 1, helper
 /// Replaces several of the `sources` with one merged file. It merges no more files than necessary
 /// and takes the oldest first, so that no record is copied much more often than another.
 fn merge_oldest_sources(
@@ -54,7 +52,6 @@ fn merge_oldest_sources(
     Ok(())
 }
 
-// lab: 1, helper
 /// Merges sorted files into one file of the same format.
 fn merge_into_file(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     let header = sources[0].header;
@@ -67,7 +64,6 @@ fn merge_into_file(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     Ok(Source { path: file.path().to_owned(), header, _temporary: Some(file.into_temp_path()) })
 }
 
-// lab: 1, helper
 /// Opens a reader for each source.
 fn open_readers(sources: &[Source]) -> Result<Vec<Reader>> {
     sources.iter().map(|source| Reader::open(&source.path, source.header)).collect()

@@ -14,9 +14,7 @@ fn scheduler(maps: u32, reduces: u32) -> Scheduler {
     Scheduler::new(maps, reduces, Settings::default())
 }
 
-// lab: 1, helper
 /// Creates a scheduler whose timeout is so long that a task is assigned twice only as a backup.
-/// Backups are optional, so a handout has neither this function nor the tests that use it.
 fn scheduler_with_long_timeout(maps: u32) -> Scheduler {
     Scheduler::new(maps, 0, Settings { timeout: seconds(1000), ..Settings::default() })
 }
@@ -94,7 +92,6 @@ fn a_worker_that_has_gone_is_not_waited_for() {
     assert_eq!(job.assign(4, seconds(1)), Run(Reduce(0)));
 }
 
-// lab: 1, helper
 #[test]
 fn a_straggler_gets_one_backup() {
     let mut job = scheduler_with_long_timeout(4);
@@ -132,7 +129,6 @@ fn a_straggler_gets_one_backup() {
     assert!(!job.report(Map(3), seconds(302)));
 }
 
-// lab: 1, helper
 #[test]
 fn the_longest_running_task_gets_the_first_backup() {
     let mut job = scheduler_with_long_timeout(4);
@@ -144,7 +140,6 @@ fn the_longest_running_task_gets_the_first_backup() {
     assert_eq!(job.assign(2, seconds(100)), Run(Map(3)));
 }
 
-// lab: 1, helper
 /// The typical duration is the median, whatever the order in which tasks finish. In this test,
 /// tasks take 30, 12 and 20 seconds.
 #[test]
@@ -158,7 +153,6 @@ fn one_slow_task_does_not_delay_backups() {
     assert_eq!(job.next_deadline(seconds(40)), Some(seconds(40 + 2 * 20)));
 }
 
-// lab: 1, helper
 #[test]
 fn no_backup_within_ten_seconds() {
     let mut job = scheduler_with_long_timeout(2);

@@ -13,13 +13,10 @@ use tokio::{
 
 use super::*;
 use crate::{
-    Address, Application, Emit, Functions, Split, Task, Values,
-    real_jobs::{
-        greeting,
-        transport::{REPLY, REQUEST, Wire, transport},
-        workplace::Workplace,
-    },
+    Address, Application, Emit, Functions, Split, Task, Values, greeting,
     rpc::Coordinator,
+    transport::{REPLY, REQUEST, Wire, transport},
+    workplace::Workplace,
 };
 
 const JOB_ID: u64 = 7;

@@ -1,6 +1,6 @@
 //! Uses every lab's crate as the course describes it.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use kvraft::{KvClerk, KvServer, Rsm, StateMachine};
 use labgob::{DecodeError, Decoder, Encoder};
@@ -10,7 +10,6 @@ use linearizability::{
     kv::{Input, KvModel, Op},
     write_html,
 };
-use mapreduce::{Application, Emit, Functions, Values, sequential};
 use raft::{ApplyMsg, Persister, Raft, apply_channel};
 use shardctrler::{Config, NEWEST, Refusal};
 use shardkv::{Place, ShardKvServer, key2shard};
@@ -270,38 +269,6 @@ fn shardctrler_and_shardkv_divide_keys_among_groups() {
         servers.iter().for_each(ShardKvServer::kill);
         net.cleanup();
     });
-}
-
-/// A custom application for Lab 1.
-struct LengthCountingApplication;
-
-impl Application for LengthCountingApplication {
-    fn map(&self, _file: &str, contents: &[u8], emit: &mut Emit<'_>) {
-        mapreduce::for_each_word(contents, |word| emit(&word.len().to_string(), "1"));
-    }
-
-    fn reduce(&self, _length: &str, ones: &Values) -> String {
-        ones.len().to_string()
-    }
-}
-
-#[test]
-fn mapreduce_runs_custom_applications() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file: PathBuf = folder.path().join("words.txt");
-    std::fs::write(&file, "to be or not to be").expect("written");
-    // `run` writes to the current directory, which all tests in this binary share.
-    std::env::set_current_dir(folder.path()).expect("it is there");
-    sequential::run(&LengthCountingApplication, std::slice::from_ref(&file)).expect("it runs");
-    assert_eq!(std::fs::read_to_string("mr-out-0").expect("the result"), "2 5\n3 1\n");
-    let functions = Functions {
-        map: |_: &str, contents: &[u8], emit: &mut Emit<'_>| {
-            emit("bytes", &contents.len().to_string());
-        },
-        reduce: |_: &str, values: &Values| values.iter().collect(),
-    };
-    sequential::run(&functions, &[file]).expect("it runs");
-    assert_eq!(std::fs::read_to_string("mr-out-0").expect("the result"), "bytes 18\n");
 }
 
 /// A service that relies on the terms of its commands may be graded on our Raft.

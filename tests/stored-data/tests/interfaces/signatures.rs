@@ -1,13 +1,10 @@
 //! Checks the signatures of released functions. A changed argument or result fails to compile here.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use kvraft::{KvClerk, KvServer, NotLeader};
 use labgob::{DecodeError, EncodeError};
 use labrpc::{End, Latency, Network, Rough, Server};
 use linearizability::{Budget, Operation, Report, kv::KvModel};
-use mapreduce::{Scheduler, Settings, Split, Task};
 use raft::{ApplyReceiver, ApplySender, Index, Persister, Raft, RaftEnd, ServerId, Status, Term};
 use shardctrler::{Gid, N_SHARDS, ShardCtrlerServer};
 use shardkv::{MakeEnd, Place, ShardKvServer};
@@ -60,9 +57,4 @@ fn released_signatures_are_unchanged() {
 
     let _: fn(&KvModel, &History, &Budget) -> Report = linearizability::check;
     let _: fn(&KvModel, &History, &Report) -> Report = linearizability::explain;
-
-    let _: fn(u32, u32, Settings) -> Scheduler = Scheduler::new;
-    let _: fn(&mut Scheduler, Task, Duration) -> bool = Scheduler::report;
-    let _: fn(&str, u32) -> u32 = mapreduce::partition;
-    let _ = Split { file: "book.txt".into(), range: Some((0, 1)) };
 }
