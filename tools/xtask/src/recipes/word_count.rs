@@ -4,27 +4,37 @@ use std::{
     cmp::Reverse,
     fs, io,
     path::{self, Path, PathBuf},
+    process::{Child, Command},
+    thread,
+    time::Duration,
 };
 
-use xtask::files::list_source_entries;
+use xtask::{exit, files::list_source_entries, targets::REAL_PROGRAMS_FOLDER};
 
 use crate::{
     build::BuildConfiguration,
-    process::{CommandRunExt, Failure, Result, print, print_to_stderr, start_failure},
+    process::{
+        CommandRunExt, Failure, Result, print, print_to_stderr, require_success, start_failure,
+    },
     request::MakeInvocation,
 };
 
-/// Implements `make wc`: counts words with a MapReduce coordinator and two workers.
+/// The file that appears in the job's folder when the coordinator listens.
+const SOCKET: &str = "mr-socket";
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Implements `make wc`: counts words with a MapReduce coordinator and two workers. The programs are
+/// those of `real/mapreduce-jobs`, or the lab's in a handout and with `MAPREDUCE=`.
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     request.check_paths(&["CORPUS"])?;
-    if request.get("MAPREDUCE").is_some() {
-        return Err(Failure::usage_error(
-            "`make wc` passes options that only the reference's programs have, so it cannot be \
-             used with MAPREDUCE=; `make test-1 TEST=wc` counts words with any solution",
-        ));
-    }
     let build = BuildConfiguration::new(request)?;
-    let programs = build.build_programs_for_run(&["mrcoordinator", "mrsequential", "mrworker"])?;
+    let names = ["mrcoordinator", "mrsequential", "mrworker"];
+    let is_real = request.get("MAPREDUCE").is_none() && Path::new(REAL_PROGRAMS_FOLDER).is_dir();
+    let programs = if is_real {
+        BuildConfiguration::of_real_programs(request)?.build_programs(&names)?
+    } else {
+        build.build_programs_for_run(&names)?
+    };
     if xtask::is_dry_run() {
         return Ok(());
     }
@@ -32,23 +42,17 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
     let folder = build.target_dir.join("wc");
     fs::create_dir_all(&folder).map_err(|error| file_error(&folder, &error))?;
 
+    let mut coordinator = programs.command("mrcoordinator");
+    coordinator.args(is_real.then_some("--json")).args(inputs).env("MR_WORKERS", "2");
     let mut worker = programs.command("mrworker");
-    worker.args(["--retry", "5", "--threads", "1", "wc"]).current_dir(&folder);
-    let workers = [worker.spawn(), worker.spawn()].into_iter().collect::<io::Result<Vec<_>>>();
-    let workers = workers.map_err(|error| start_failure(&worker, &error))?;
-    let job = programs
-        .command("mrcoordinator")
-        .args(["--workers", "2", "--json"])
-        .args(inputs)
-        .current_dir(&folder)
-        .run();
-    for mut worker in workers {
-        // Only the coordinator's exit status decides whether the job succeeded. The workers' exit
-        // statuses are ignored.
+    worker.arg("wc").env("MR_THREADS", "1");
+    let mut processes = Vec::new();
+    let job = run_job(&folder, &mut coordinator, &mut worker, &mut processes);
+    for mut process in processes {
         if job.is_err() {
-            worker.kill().ok();
+            process.kill().ok();
         }
-        worker.wait().ok();
+        process.wait().ok();
     }
     job?;
 
@@ -61,6 +65,40 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
         .into_iter()
         .for_each(print);
     Ok(())
+}
+
+/// Runs a coordinator and two workers in `folder`, and adds them to `processes`. Returns when the
+/// coordinator has exited, or both workers have failed.
+fn run_job(
+    folder: &Path,
+    coordinator: &mut Command,
+    worker: &mut Command,
+    processes: &mut Vec<Child>,
+) -> Result {
+    /// How many polls the coordinator gets to explain the workers' failure.
+    const GRACE_POLLS: u32 = 400;
+    let start = |command: &mut Command| {
+        command.current_dir(folder).spawn().map_err(|error| start_failure(command, &error))
+    };
+    let socket = folder.join(SOCKET);
+    // An earlier coordinator may have left its socket behind.
+    fs::remove_file(&socket).ok();
+    processes.push(start(coordinator)?);
+    let mut polls_without_workers = 0;
+    while polls_without_workers < GRACE_POLLS {
+        if let Some(status) = processes[0].try_wait().map_err(|it| file_error(folder, &it))? {
+            return require_success(status);
+        }
+        let has_failed = |it: &mut Child| matches!(it.try_wait(), Ok(Some(end)) if !end.success());
+        if processes.len() > 1 {
+            polls_without_workers += u32::from(processes[1..].iter_mut().all(has_failed));
+        } else if socket.exists() {
+            processes.push(start(worker)?);
+            processes.push(start(worker)?);
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    Err(Failure::new(exit::FAILED, "both workers have failed, so the job cannot finish"))
 }
 
 /// Returns the folder with the input texts: `CORPUS` if it is set, or else newly generated texts.
