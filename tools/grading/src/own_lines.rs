@@ -24,9 +24,21 @@ pub(super) const COPIED_LINES_MIN: usize = 20;
 /// The percentage of a student's own lines that must be shared to count as copying.
 pub(super) const COPIED_LINES_PERCENT_MIN: usize = 50;
 
+/// The sources of the MapReduce for real jobs, which was the reference solution in 4f94beab.
+const MAPREDUCE_JOBS_FOLDER: &str = "real/mapreduce-jobs";
+/// The [`hash_line`] of each line that the handouts of Lab 1 contained in 4f94beab, in hexadecimal.
+const FORMER_HANDOUT_LINES: &str = include_str!("former-handout-lines.txt");
+
+/// Like [`line_hashes`], but leaves out the [`FORMER_HANDOUT_LINES`].
+fn submitted_line_hashes(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
+    let parse = |hash| u64::from_str_radix(hash, 16).expect("the file has only numbers");
+    let given: HashSet<u64> = FORMER_HANDOUT_LINES.split_whitespace().map(parse).collect();
+    line_hashes(files, folder).filter(move |hash| !given.contains(hash))
+}
+
 /// Returns the sorted hashes of the student's own lines, ignoring comments and indentation.
 pub(super) fn student_line_hashes(files: &Files, pristine: &Files) -> Vec<u64> {
-    let mut own: BTreeSet<u64> = line_hashes(files, "").collect();
+    let mut own: BTreeSet<u64> = submitted_line_hashes(files, "").collect();
     // The workspace has 200,000 lines, so hash only those that may be in the submission.
     let mut checksums = Vec::new();
     for text in sources(files, "") {
@@ -83,7 +95,13 @@ pub(super) fn copied_solution_note(
             solutions.push((folder, line_hashes(&solution, "").collect()));
         }
     }
-    let mut own: HashSet<u64> = line_hashes(files, lab.folder()).collect();
+    let mut jobs = Files::new();
+    if lab.first_lab_with_same_solution() == Lab::MAPREDUCE
+        && read_folder(workspace, Path::new(MAPREDUCE_JOBS_FOLDER), &mut jobs).is_ok()
+    {
+        solutions.push((MAPREDUCE_JOBS_FOLDER.into(), line_hashes(&jobs, "").collect()));
+    }
+    let mut own: HashSet<u64> = submitted_line_hashes(files, lab.folder()).collect();
     let looks_copied = |common: usize, own: usize| {
         common >= COPIED_LINES_MIN && common * 100 >= own * COPIED_LINES_PERCENT_MIN
     };
@@ -147,6 +165,20 @@ mod tests {
         let theirs = "    let  term = state.current_term; // mine\nlet votes = self.votes.len() + 1;\n}\n// a comment that is long enough\n";
         assert_eq!(student_line_hashes(&files(theirs), &ours).len(), 1);
         assert_eq!(student_line_hashes(&files(theirs), &files(theirs)), [0; 0]);
+    }
+
+    /// The guided handout of 4f94beab had all of `checkpoint.rs`, but no body of the scheduler.
+    #[test]
+    fn only_the_solution_in_mapreduce_jobs_counts_as_copied() {
+        let root = handout::find_workspace_root().expect("the tests run in the workspace");
+        let pristine = crate::scratch::read_original_files(&root).expect("it can be read");
+        let note = |name: &str| {
+            let text = fs::read(root.join(MAPREDUCE_JOBS_FOLDER).join("src").join(name));
+            let files = Files::from([("mapreduce/src/lib.rs".into(), text.expect("it exists"))]);
+            copied_solution_note(&files, Lab::MAPREDUCE, &pristine, &root)
+        };
+        assert!(note("scheduler.rs").is_some_and(|note| note.ends_with(MAPREDUCE_JOBS_FOLDER)));
+        assert_eq!(note("checkpoint.rs"), None);
     }
 
     /// Copies of our solutions are recognized, and students who started from a handout are not

@@ -18,6 +18,10 @@ use super::{
     file::{PolicyFile, TestSettings},
 };
 
+/// The white-box tests that Lab 1 had in earlier releases, one on each line. A policy may still name
+/// them, but they earn no points.
+const FORMER_TESTS: &str = include_str!("former-tests.txt");
+
 /// A section `[part.NAME]`.
 pub(super) struct PartSection<'a> {
     pub(super) name: &'a Spanned<String>,
@@ -40,6 +44,8 @@ pub(super) struct Sections<'a> {
     /// The sections of steps come first, and those of whole labs last.
     pub(super) parts: Vec<PartSection<'a>>,
     pub(super) tests: Vec<TestSection<'a>>,
+    /// The names of the sections for [`FORMER_TESTS`].
+    pub(super) former_tests: Vec<&'a Spanned<String>>,
 }
 
 /// One section that applies to a test.
@@ -105,12 +111,16 @@ impl<'a> Sections<'a> {
             Portion::Part(_) => 1,
             Portion::Lab(_) => 2,
         });
-        let mut tests = Vec::new();
+        let (mut tests, mut former_tests) = (Vec::new(), Vec::new());
         for (name, settings) in &file.test {
+            if is_former_test(naming, name.get_ref()) {
+                former_tests.push(name);
+                continue;
+            }
             let case = find_test(all, naming, name.get_ref()).map_err(|why| error_at(name, why))?;
             tests.extend(case.map(|case| TestSection { name, case, settings }));
         }
-        Ok(Self { file, shipped, parts, tests })
+        Ok(Self { file, shipped, parts, tests, former_tests })
     }
 
     /// Returns the section `[test.NAME]` of this test, if there is one.
@@ -161,6 +171,13 @@ pub(super) fn contains(portions: &[Portion], case: &TestCase) -> bool {
 /// Returns a test's unique name, which includes its part.
 pub(super) fn full_name(case: &TestCase) -> String {
     format!("{}/{}", case.part, case.name)
+}
+
+/// Returns whether a name such as `tcp` or `1/tcp` is that of one of the [`FORMER_TESTS`].
+fn is_former_test(naming: Naming, name: &str) -> bool {
+    let (part, test) = name.split_once('/').unwrap_or(("1", name));
+    FORMER_TESTS.lines().contains(&test)
+        && naming.section(part).is_ok_and(|portions| portions.iter().any(|it| it.lab().number == 1))
 }
 
 /// Returns the test that a name such as `TestBasic` or `4A/TestBasic` refers to. Returns `None` if

@@ -176,7 +176,6 @@ fn extra_tests_are_graded_if_the_policy_enables_them() {
 #[test]
 fn a_white_box_test_is_graded_only_if_the_policy_names_it() {
     for name in [
-        "one worker",
         "TestDeposedLeaderStrict3A",
         "TestRefusalsStrict4A",
         "TestRotationScripted4B",
@@ -187,6 +186,17 @@ fn a_white_box_test_is_graded_only_if_the_policy_names_it() {
         assert!(!is_graded("extra = true\n"), "{name}");
         assert!(is_graded(&format!("[test.'{name}']\npoints = 1\n")), "{name}");
     }
+}
+
+#[test]
+fn a_former_test_of_lab_1_may_be_named_but_earns_no_points() {
+    for name in ["one worker", "1/tcp"] {
+        let text = format!("[test.'{name}']\npoints = 1\n");
+        assert_eq!(planned_tests(&text, None).len(), planned_tests("", None).len());
+        let policy = parse_policy(&text, None).expect("the policy is valid");
+        assert!(policy.warnings.concat().contains("match no graded test"), "{name}");
+    }
+    assert!(parse_policy("[test.'2A/tcp']\npoints = 1\n", None).is_err());
 }
 
 #[test]

@@ -59,6 +59,7 @@ pub(super) fn test_setting_warnings(
             unmatched.push(heading("test", section.name));
         }
     }
+    unmatched.extend(sections.former_tests.iter().map(|name| heading("test", name)));
     settings.retain(|(_, at)| !used.contains(at));
     let mut warnings = Vec::from_iter((!unmatched.is_empty()).then(|| {
         format!("{}: these sections match no graded test: {}", source.name, unmatched.join(", "))
