@@ -146,8 +146,9 @@ fn write_submissions(
         path: class_dir.to_owned(),
         source,
     })?;
-    let lab_mutants: Vec<_> =
-        patches.iter().filter(|patch| patch.group != MutantCategory::Provided).collect();
+    let mut lab_mutants = patches.to_vec();
+    lab_mutants
+        .retain(|patch| patch.group != MutantCategory::Provided && !patch.is_in_real_workspace());
     for patch in &lab_mutants {
         MutantWorkspace::new(root, patch)
             .write_submission(&class_dir.join(patch.name.replace('/', "-")))?;

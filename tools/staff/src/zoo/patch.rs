@@ -10,6 +10,7 @@ use std::{
 
 use runner::{build, select::most_similar_name, suites};
 use serde::{Deserialize, de::DeserializeOwned};
+use xtask::targets::REAL_PROGRAMS_FOLDER;
 
 use super::{
     error::{EditError, Error},
@@ -83,7 +84,7 @@ pub(super) enum MutantCategory {
 
 /// Each folder with its group, in the order in which the mutants run. A folder is named after the
 /// code that its mutants break, followed by their topic if that code has several folders.
-const MUTANT_FOLDERS: [(&str, MutantCategory); 15] = [
+const MUTANT_FOLDERS: [(&str, MutantCategory); 16] = [
     ("raft", MutantCategory::Lab),           // elections and the log
     ("raft-snapshots", MutantCategory::Lab), // snapshots and persistence
     ("raft-replies", MutantCategory::Lab),   // late, duplicated and stale messages
@@ -95,6 +96,7 @@ const MUTANT_FOLDERS: [(&str, MutantCategory); 15] = [
     ("shardkv", MutantCategory::Lab),
     ("shardkv-moves", MutantCategory::Lab), // shard transfers
     ("spring-2026", MutantCategory::Lab),
+    ("mapreduce-jobs", MutantCategory::Provided),
     ("real-servers", MutantCategory::Provided), // storage, reads, transport, clients
     ("framework", MutantCategory::Provided),    // simulator, invariants, checker
     ("classic-solutions", MutantCategory::Alternative),
@@ -237,11 +239,17 @@ impl MutantDefinition {
             .is_none_or(|reported| !reported.is_empty() && reported.contains(expected))
     }
 
+    /// Returns whether the mutant changes a crate in `real`. It is then built in that workspace, and
+    /// its `tests` are those of the suite there that has the name of the lab's suite.
+    pub(super) fn is_in_real_workspace(&self) -> bool {
+        self.edits.iter().any(|edit| edit.file.starts_with(REAL_PROGRAMS_FOLDER))
+    }
+
     /// Returns the crate whose unit tests apply, if the mutant names no lab tests.
     pub(super) fn unit_test_crate(&self) -> Option<&Path> {
         let file = &self.edits.first().filter(|_| self.tests.is_empty())?.file;
         let is_source_dir = |folder: &&Path| {
-            ["src", "given", "server", "tcp", "wire"].iter().any(|name| folder.ends_with(name))
+            ["src", "server", "tcp", "wire"].iter().any(|name| folder.ends_with(name))
         };
         file.ancestors().find(is_source_dir)?.parent()
     }

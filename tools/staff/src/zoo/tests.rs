@@ -8,6 +8,7 @@ use std::{
 
 use run_protocol::TestKind;
 use runner::select::select;
+use xtask::targets::REAL_PROGRAMS_FOLDER;
 
 use super::{
     Error, MUTANTS_DIR,
@@ -61,16 +62,26 @@ fn mutants_refer_only_to_existing_tests() {
             assert_eq!(patch.expect.is_empty(), must_be_empty, "{}", patch.name);
             continue;
         }
-        let relevant =
-            select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));
         assert!(
             !patch.required_programs().is_empty(),
             "{}: the mutant's `tests` match no part of any lab",
             patch.name
         );
-        for name in &patch.expect {
-            let exists = relevant.iter().any(|case| case.name == name);
-            assert!(exists, "{}: `expect` lists {name}, but `tests` omits it", patch.name);
+        if patch.is_in_real_workspace() {
+            // The suites of that workspace are not built here, so search their tables.
+            let real = workspace_root().join(REAL_PROGRAMS_FOLDER);
+            for name in &patch.expect {
+                let exists = all.iter().any(|case| case.name == name)
+                    || contains_text(&real, &format!("Extra {name:?}"));
+                assert!(exists, "{}: there is no test {name}", patch.name);
+            }
+        } else {
+            let relevant =
+                select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));
+            for name in &patch.expect {
+                let exists = relevant.iter().any(|case| case.name == name);
+                assert!(exists, "{}: `expect` lists {name}, but `tests` omits it", patch.name);
+            }
         }
         // `expect` must be empty exactly if the mutant is harmless or is marked as `uncaught`.
         let must_be_empty = patch.group == MutantCategory::Harmless || patch.uncaught.is_some();
@@ -80,16 +91,17 @@ fn mutants_refer_only_to_existing_tests() {
 
 /// Returns whether the crate's sources define a function with this test's name.
 fn has_unit_test(krate: &Path, test: &str) -> bool {
-    fn contains_function(path: &Path, function: &str) -> bool {
-        match fs::read_dir(path) {
-            Ok(entries) => {
-                entries.flatten().any(|entry| contains_function(&entry.path(), function))
-            }
-            Err(_) => fs::read_to_string(path).is_ok_and(|text| text.contains(function)),
-        }
-    }
     let name = test.rsplit("::").next().unwrap_or_default();
-    contains_function(&workspace_root().join(krate), &format!("fn {name}("))
+    contains_text(&workspace_root().join(krate), &format!("fn {name}("))
+}
+
+/// Returns whether `text` occurs in this file, or in a file below this folder.
+fn contains_text(path: &Path, text: &str) -> bool {
+    match fs::read_dir(path) {
+        Ok(_) if path.ends_with("target") => false,
+        Ok(entries) => entries.flatten().any(|entry| contains_text(&entry.path(), text)),
+        Err(_) => fs::read_to_string(path).is_ok_and(|contents| contents.contains(text)),
+    }
 }
 
 #[test]

@@ -10,6 +10,7 @@ use tokio::process::Command;
 use xtask::{
     copy::{Replacement, WorkspaceCopy},
     files::FolderSynchronizer,
+    targets::REAL_PROGRAMS_FOLDER,
 };
 
 use super::{
@@ -30,6 +31,12 @@ const ALTERNATIVE_IMPLEMENTATIONS: [(&str, &str); 4] = [
     ("shardkv", "tests/solutions/classic-shardkv"),
 ];
 
+/// Returns `folder`, or its subfolder `real` if the mutant is built in that workspace. The two
+/// workspaces have programs of the same names, so they must not share any output folder.
+fn in_workspace_of(patch: &MutantDefinition, folder: PathBuf) -> PathBuf {
+    if patch.is_in_real_workspace() { folder.join(REAL_PROGRAMS_FOLDER) } else { folder }
+}
+
 /// The reference, and its copy with one mutant.
 pub(super) struct MutantWorkspace<'a> {
     reference: &'a Path,
@@ -49,7 +56,8 @@ impl<'a> MutantWorkspace<'a> {
             "workspace"
         };
         let work_dir = reference.join(WORK_DIR);
-        Self { reference, patch, copy: work_dir.join(name), target_dir: work_dir.join("target") }
+        let target_dir = in_workspace_of(patch, work_dir.join("target"));
+        Self { reference, patch, copy: work_dir.join(name), target_dir }
     }
 
     /// Builds the programs of the relevant tests, and returns the folder that contains them.
@@ -57,7 +65,7 @@ impl<'a> MutantWorkspace<'a> {
         self.apply_patch()?;
         self.require_built(
             build::build_workspace_copy(
-                &self.copy,
+                &in_workspace_of(self.patch, self.copy.clone()),
                 &self.patch.required_programs(),
                 &self.shared_build_dir()?,
                 &self.target_dir,
@@ -90,7 +98,7 @@ impl<'a> MutantWorkspace<'a> {
 
     /// Returns the reference's build directory, which already has the third-party crates.
     fn shared_build_dir(&self) -> io::Result<PathBuf> {
-        Ok(build::query_cargo_directories(self.reference)?.build_dir)
+        Ok(in_workspace_of(self.patch, build::query_cargo_directories(self.reference)?.build_dir))
     }
 
     /// Returns a command that runs the shell command `line` in the workspace copy.
