@@ -85,7 +85,7 @@ impl GradingFixture {
         let rig = Self::with_reference_raft()
             .with_policy(&DEFAULT_POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
         copy_folder(&workspace().join("mapreduce"), &rig.submission_folder().join("mapreduce"));
-        rig.patch("mapreduce/src/lib.rs", "mod task;\n", "mod task;\nmod broken;\n");
+        rig.patch("mapreduce/src/lib.rs", "mod worker;\n", "mod worker;\nmod broken;\n");
         rig.write_submission_file(
             "mapreduce/src/broken.rs",
             &format!("pub(crate) fn begin() {{\n{body}\n}}\n"),

@@ -181,11 +181,11 @@ fn a_timeout_report_mentions_workers_that_never_exit() {
         + "[test.TestManyElections2A]\nskip = true\n[part.1]\nskip = true\n[test.wc]\nskip = false\nwall_seconds = 60\n";
     let rig = GradingFixture::with_reference_raft().with_policy(&policy);
     copy_folder(&workspace().join("mapreduce"), &rig.submission_folder().join("mapreduce"));
-    let end = "Ok(Order::Exit { failure: None }) => ";
+    let hang = "loop { thread::sleep(WAIT_INTERVAL) },";
     rig.patch(
         "mapreduce/src/worker.rs",
-        &format!("{end}return Ok(ConnectionOutcome::Done),"),
-        &format!("{end}std::future::pending().await,"),
+        "Reply::Exit => break,",
+        &format!("Reply::Exit => {hang}"),
     );
     let grade = rig.grade();
     assert_all_failed(&grade, "hang");

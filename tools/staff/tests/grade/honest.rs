@@ -24,19 +24,6 @@ fn results_without_wall_times(grade: &Value) -> Vec<Value> {
     tests
 }
 
-/// Three extra tests need TCP, `/proc` or a file of 5 GB, which the sandbox forbids.
-#[test]
-fn what_the_sandbox_forbids_costs_lab_1_no_points() {
-    let tests =
-        ["tcp", "bad places", "too large"].map(|it| format!("[test.{it:?}]\nskip = false\n"));
-    let policy = DEFAULT_POLICY.replace("[\"2\"]", "[\"1\", \"2\"]")
-        + "[part.1]\nskip = true\n"
-        + &tests.concat();
-    let rig = GradingFixture::with_reference_raft().with_policy(&policy);
-    copy_folder(&workspace().join("mapreduce"), &rig.submission_folder().join("mapreduce"));
-    assert_eq!(points(&rig.grade()), 10.0 + 3.0);
-}
-
 #[test]
 fn a_correct_solution_gets_all_points_reproducibly() {
     let rig = GradingFixture::with_reference_raft();

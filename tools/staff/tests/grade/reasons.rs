@@ -194,8 +194,8 @@ fn warnings_cost_points_only_under_a_strict_policy() {
     }
 }
 
-/// A skipped test can earn points, so the policy includes tests that blank code skips. One needs
-/// the guided Lab 1. Two others find no key to check, because a blank controller assigns no shard.
+/// A skipped test can earn points, so the policy includes tests that blank code skips. They find
+/// no key to check, because a blank controller assigns no shard.
 #[test]
 fn a_blank_handout_earns_no_points_from_extra_tests() {
     let policy = "
@@ -205,7 +205,6 @@ fn a_blank_handout_earns_no_points_from_extra_tests() {
         defaults.runs = 1
         part.1.skip = true
         part.4B.skip = true
-        test.'one worker'.skip = false
         test.TestChallenge2Unaffected.skip = false
         test.TestChallenge2Partial.skip = false";
     let rig = GradingFixture::empty().with_policy(policy);
@@ -213,7 +212,7 @@ fn a_blank_handout_earns_no_points_from_extra_tests() {
     handout.expect("a handout").write(&rig.submission_folder()).expect("it can be written");
     let grade = rig.grade();
     assert_eq!((&grade["build"], points(&grade)), (&"done".into(), 0.0), "{grade:#}");
-    for test in ["one worker", "TestChallenge2Unaffected", "TestChallenge2Partial"] {
+    for test in ["TestChallenge2Unaffected", "TestChallenge2Partial"] {
         assert_eq!(test_status_and_message(&grade, test).0, "skipped", "{test}");
     }
 }

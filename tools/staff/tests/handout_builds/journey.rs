@@ -131,7 +131,10 @@ fn check_wrong_signature(workspace: &Workspace, lab: Lab) {
 }
 
 pub(super) fn paste_solution(workspace: &Workspace, lab: Lab) {
-    let solution = format!("tests/solutions/classic-{}/src", lab.solution_crate_name());
+    let solution = match lab.solution_crate_name() {
+        "mapreduce" => "mapreduce/src".into(),
+        name => format!("tests/solutions/classic-{name}/src"),
+    };
     copy_solution_into_handout(
         &workspace.reference.join(solution),
         &workspace.folder.join(lab.folder()).join("src"),

@@ -33,6 +33,8 @@ const BLANK_FOLDER: &str = "tools/handout/blank-solutions";
 
 /// The file that the changelog tells the author of a guided Lab 1 to replace with ours.
 const REPLACED_FILE: &str = "mapreduce/src/real_jobs/contents.rs";
+/// Our version of that file.
+const REPLACEMENT: &str = "real/mapreduce-jobs/src/contents.rs";
 
 /// Type-checks the release's solutions, examples and example tests with today's crates.
 pub(super) fn check_last_release(workspace: &Workspace) {
@@ -71,7 +73,7 @@ fn check_solutions(workspace: &Workspace, release: &Path, edition: Edition, styl
         for (path, mut bytes) in solution_files(release, lab, style) {
             let path = Path::new(lab.folder()).join(path);
             if path == Path::new(REPLACED_FILE) {
-                bytes = fs::read(workspace.reference.join(&path)).expect("we have this file");
+                bytes = fs::read(workspace.reference.join(REPLACEMENT)).expect("we have this file");
             }
             mirror.write(&path, &bytes).expect("a file can be written");
         }

@@ -102,7 +102,7 @@ fn read_sources(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
 }
 
 /// The paths of code that a blank handout may share with our solutions.
-const PROVIDED_PATHS: [&str; 8] = [
+const PROVIDED_PATHS: [&str; 10] = [
     // The crates that replace a lab in isolated runs repeat its interface.
     "tests/isolation/forwarders/",
     // So does the in-memory log that replaces Raft.
@@ -110,6 +110,8 @@ const PROVIDED_PATHS: [&str; 8] = [
     // The example tests, which the documentation shows too.
     "tests/suites/my-tests/",
     "mapreduce/src/given/",
+    "mapreduce/src/bin/",
+    "mapreduce/src/rpc.rs",
     "shardkv/src/place.rs",
     // The types of the course's `common.go`.
     "shardctrler/src/config.rs",
@@ -165,7 +167,7 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
         }
         // The real servers are not part of any lab.
         ours.retain(|(path, _)| !path.contains("/real_server"));
-        ours.retain(|(path, _)| path.starts_with("mapreduce") || !path.contains("/bin/"));
+        ours.retain(|(path, _)| !path.contains("/bin/"));
         ours.retain(|(path, _)| !PROVIDED_PATHS.iter().any(|provided| path.contains(provided)));
         let ours: Vec<(String, Rc<[u32]>)> =
             ours.into_iter().map(|(path, text)| (path, tokens.tokenize(&text))).collect();

@@ -154,14 +154,9 @@ fn no_line_of_the_solution_remains() {
 /// A handout's unit tests must pass without what its pages call optional.
 #[test]
 fn a_guided_handout_has_no_tests_of_optional_work() {
-    for (lab, file, optional) in [
-        (Lab::MAPREDUCE, "mapreduce/src/scheduler/tests.rs", "_backup"),
-        (Lab::RAFT, "raft/tests/figure2.rs", "flow_control"),
-    ] {
-        let scope = HandoutScope::guided(lab, None).expect("the lab has a guided handout");
-        let tests = &file_texts(handout_of(scope))[Path::new(file)];
-        assert!(!tests.contains(optional), "{file} has tests of {optional}");
-    }
+    let scope = HandoutScope::guided(Lab::RAFT, None).expect("the lab has a guided handout");
+    let tests = &file_texts(handout_of(scope))[Path::new("raft/tests/figure2.rs")];
+    assert!(!tests.contains("flow_control"));
 }
 
 /// Every function with a `// lab:` comment becomes a stub, and no helper remains. The comments are

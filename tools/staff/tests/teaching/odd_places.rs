@@ -301,7 +301,7 @@ fn traces_can_be_saved_printed_and_viewed() {
 fn make_wc_counts_the_words_of_a_corpus() {
     let workspace = Workspace::new();
     workspace.run(0, "mkdir ODD && echo 'to be or not to be' > ODD/ODD.txt");
-    assert_contains_all(&workspace.run(0, "make wc CORPUS=ODD"), &["be 2"]);
+    assert_contains_all(&workspace.run(0, "make wc CORPUS=ODD MAPREDUCE=classic"), &["be 2"]);
 }
 
 #[test]

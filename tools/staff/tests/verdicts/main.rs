@@ -60,10 +60,21 @@ fn patched_copies<const N: usize>(
     solutions: [&str; N],
     patches: &[&str],
 ) -> [PathBuf; N] {
+    patched_copies_from("tests/solutions".as_ref(), scratch, solutions, patches)
+}
+
+/// Like [`patched_copies`], for crates in the folder `parent` of the workspace.
+fn patched_copies_from<const N: usize>(
+    parent: &Path,
+    scratch: &str,
+    solutions: [&str; N],
+    patches: &[&str],
+) -> [PathBuf; N] {
+    let strip = format!("-p{}", 1 + parent.components().count());
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(scratch);
     fs::create_dir_all(&folder).expect("the folder can be made");
     let copies = solutions.map(|name| {
-        let (original, copy) = (workspace().join("tests/solutions").join(name), folder.join(name));
+        let (original, copy) = (workspace().join(parent).join(name), folder.join(name));
         if copy.exists() {
             fs::remove_dir_all(&copy).expect("the previous copy can be removed");
         }
@@ -74,7 +85,7 @@ fn patched_copies<const N: usize>(
         let mut git = Command::new("git");
         // Inside a repository, git would resolve the paths against that repository's root.
         git.env("GIT_CEILING_DIRECTORIES", env!("CARGO_TARGET_TMPDIR"));
-        run_successfully(git.args(["apply", "-p3"]).arg(patch_file(patch)).current_dir(&folder));
+        run_successfully(git.args(["apply", &strip]).arg(patch_file(patch)).current_dir(&folder));
     }
     copies
 }

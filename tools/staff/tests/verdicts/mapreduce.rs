@@ -1,4 +1,4 @@
-//! Tests the classic and the actor solution of Lab 1, and checks the reports of its failures.
+//! Tests the reference and the actor solution of Lab 1, and checks the reports of its failures.
 
 use std::{
     env, fs,
@@ -15,10 +15,10 @@ use run_protocol::{
 };
 use serde_json::Value;
 use test_support::{assert_contains_all, output_to_string};
-use xtask::copy::Replacement;
+use xtask::copy::{COPIES_FOLDER, Replacement};
 
 use crate::{
-    Solution, build_lab_program, classic_crate_with_violations,
+    Solution, build_lab_program, patched_copies_from,
     rules::{Trial, assert_no_faults},
     workspace,
 };
@@ -35,11 +35,15 @@ pub(crate) fn has_second_file_system() -> bool {
     device(Path::new("/dev/shm")).is_some_and(|other| Some(other) != device(&env::temp_dir()))
 }
 
-/// Returns `lab` for the classic solution. It has the violations, but is correct unless `MISTAKE`
-/// selects one.
+/// Returns `lab` for the classic solution, which is the reference. It has the violations, but is
+/// correct unless `MISTAKE` selects one.
 pub(crate) fn classic() -> &'static Path {
     static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
-    PROGRAM.get_or_init(|| build_lab_program(&[classic_crate_with_violations(lab())], lab()))
+    PROGRAM.get_or_init(|| {
+        let patch = format!("violations/{CRATE}");
+        let [folder] = patched_copies_from("".as_ref(), "classic", [CRATE], &[&patch]);
+        build_lab_program(&[Replacement { name: CRATE, folder }], lab())
+    })
 }
 
 /// `rules` checks the classic solution in the first edition, so this takes the last.
@@ -54,14 +58,16 @@ fn the_actor_solution_keeps_every_rule() {
     });
 }
 
-/// The actor solution's build is shared with the test above. Only the reference has the white-box
-/// test, so its absence shows that the reference was replaced.
+/// The actor solution's build is shared with the test above.
 #[test]
-fn a_short_name_selects_a_solution_in_place_of_the_reference() {
+fn a_short_name_selects_a_solution() {
     let make = Solution::named("");
-    make.assert_make_passes("test-1 MAPREDUCE=actor TEST=wc");
-    let output = make.make("test-1 MAPREDUCE=actor ARGS=--extra TEST=bad.arguments");
-    assert_contains_all(&output_to_string(&output.stderr), &["Error 4"]);
+    let is_copied = |name: &str| {
+        let output = make.make(&format!("wc MAPREDUCE={name}"));
+        assert!(output.status.success(), "{}", output_to_string(&output.stderr));
+        output_to_string(&output.stdout).contains(COPIES_FOLDER)
+    };
+    assert!(is_copied("actor") && !is_copied("classic"));
 }
 
 /// Runs one test of the classic solution with a violation, and returns the record of the run.
