@@ -1,5 +1,5 @@
 //! Sends tarpc's messages over a socket, each encoded with labgob and prefixed with its length.
-//! Real servers and `mapreduce` use this module, but the simulated network does not.
+//! Real servers and `mapreduce-jobs` use this module, but the simulated network does not.
 
 use std::{
     io,
