@@ -13,7 +13,7 @@ use crate::{
 
 /// How long to wait for a reply before trying another server. A leader that is cut off from its
 /// followers cannot reply, and would otherwise keep us waiting until the partition heals.
-pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The timeout grows to this limit while attempts keep timing out. A server whose replies take
 /// longer counts as dead.
@@ -26,8 +26,8 @@ pub const ROUND_PAUSE: Duration = Duration::from_millis(20);
 
 /// A client of one group of servers. Its methods take `&mut self`, so it makes one call at a time.
 pub struct Clerk<S: StateMachine> {
-    pub(crate) group: Group<ServiceEnd<S>>,
-    pub(crate) identity: Identity,
+    group: Group<ServiceEnd<S>>,
+    identity: Identity,
 }
 
 impl<S: StateMachine> Clerk<S> {
@@ -72,7 +72,10 @@ impl<S: StateMachine> Clerk<S> {
 
 // lab: 3A, helper
 /// Sends the request to one server, once. Returns `None` if that server is not the leader.
-pub(crate) async fn send_request_once<S: StateMachine>(
+///
+/// # Errors
+/// Fails if no reply arrives.
+pub async fn send_request_once<S: StateMachine>(
     server: ServiceEnd<S>,
     request: &Request<S::Command>,
 ) -> Result<Option<S::Output>, RpcError> {
@@ -85,7 +88,7 @@ pub(crate) async fn send_request_once<S: StateMachine>(
 /// A client's ID and the number of calls that it has made.
 #[derive(Debug)]
 pub struct Identity {
-    pub(crate) id: ClientId,
+    id: ClientId,
     /// The serial number of the latest call.
     serial: Serial,
 }
@@ -109,11 +112,13 @@ impl Identity {
 /// A client's view of one group of servers. `E` is the type of the endpoint for one server.
 #[derive(Clone, Debug)]
 pub struct Group<E> {
-    pub(crate) servers: Vec<E>,
+    /// One endpoint per server.
+    pub servers: Vec<E>,
     /// The server that answered most recently and is presumed to be the leader, as an index into
     /// `servers`.
-    pub(crate) leader: usize,
-    pub(crate) timer: AttemptTimer,
+    pub leader: usize,
+    /// The timeout for one attempt.
+    pub timer: AttemptTimer,
 }
 
 impl<E: Clone> Group<E> {
@@ -148,7 +153,7 @@ impl<E: Clone> Group<E> {
     /// Tries the presumed leader, and tries it once more if the RPC fails, because a lost message
     /// is no reason to think that the leader has changed. Returns `None` if that server is not the
     /// leader or does not answer.
-    pub(crate) async fn ask_leader<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
+    pub async fn ask_leader<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
     {

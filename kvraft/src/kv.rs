@@ -1,10 +1,12 @@
 //! The key/value service of Lab 3, which is a map from strings to strings. The other layers of this
 //! crate are generic.
 
-use labgob::{DecodeError, Decoder, Tag};
+use std::collections::HashMap;
+
+use labgob::{DecodeError, Decoder};
 use serde::{Deserialize, Serialize};
 
-use crate::{clerk::Clerk, machine::StateMachine, server::Server, values::Values};
+use crate::{clerk::Clerk, machine::StateMachine, server::Server};
 
 /// A server of the key/value service.
 pub type KvServer = Server<Kv>;
@@ -15,7 +17,7 @@ pub type KvClerk = Clerk<Kv>;
 /// The state machine of the key/value service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kv {
-    pub(crate) values: Values,
+    values: HashMap<String, String>,
 }
 
 /// An operation on the map.
@@ -40,9 +42,6 @@ pub enum Command {
         /// The text to append.
         value: String,
     },
-    /// Operations that only Redis clients use.
-    #[cfg(feature = "programs")]
-    Steps(crate::real_server::Steps),
 }
 
 impl Command {
@@ -50,23 +49,11 @@ impl Command {
     pub fn key(&self) -> &str {
         match self {
             Command::Get { key } | Command::Put { key, .. } | Command::Append { key, .. } => key,
-            #[cfg(feature = "programs")]
-            Command::Steps(steps) => &steps.place,
         }
     }
 }
 
 impl StateMachine for Kv {
-    /// The serialization tag of this service's log entries. It must not change, because stored logs
-    /// contain it.
-    const ENTRY: Option<Tag> =
-        Some(Tag::new("kvraft::rsm::Entry<kvraft::session::Request<kvraft::kv::Command>>"));
-    /// The serialization tag of the session table. It must not change, because stored snapshots
-    /// contain it.
-    const SESSIONS: Option<Tag> =
-        Some(Tag::new("kvraft::session::Sessions<alloc::string::String>"));
-    const HAS_FROZEN_FORMAT: bool = true;
-
     type Command = Command;
     /// The value for a Get, and an empty string for a Put or an Append.
     type Output = String;
@@ -75,11 +62,9 @@ impl StateMachine for Kv {
     /// Executes a Get, Put or Append on the map.
     fn apply(&mut self, command: Command) -> String {
         match command {
-            Command::Get { key } => return self.values.get(&key).unwrap_or_default().into(),
-            Command::Put { key, value } => self.values.insert(&key, &value),
-            Command::Append { key, value } => self.values.append(&key, &value),
-            #[cfg(feature = "programs")]
-            Command::Steps(steps) => return steps.execute(&mut self.values),
+            Command::Get { key } => return self.values.get(&key).cloned().unwrap_or_default(),
+            Command::Put { key, value } => drop(self.values.insert(key, value)),
+            Command::Append { key, value } => self.values.entry(key).or_default().push_str(&value),
         }
         String::new()
     }
@@ -87,13 +72,13 @@ impl StateMachine for Kv {
     // lab: 3B
     /// Appends the encoded map to `out`.
     fn snapshot(&self, out: &mut Vec<u8>) {
-        self.values.write(out).expect("strings can be encoded");
+        labgob::encode_into(&self.values, out).expect("strings can be encoded");
     }
 
     // lab: 3B
     /// Replaces the map with the one that `snapshot` has written.
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.values = Values::read(from)?;
+        self.values = from.get()?;
         Ok(())
     }
 
@@ -101,29 +86,7 @@ impl StateMachine for Kv {
     /// leader that has been replaced without knowing it would return a stale value from its own
     /// map.
     fn is_read(command: &Command) -> bool {
-        #[cfg(feature = "programs")]
-        if let Command::Steps(steps) = command {
-            return steps.is_read();
-        }
         matches!(command, Command::Get { .. })
-    }
-
-    // --- Only the real servers use the following methods. The labs do not need them. ---
-
-    /// Returns a copy of the state, from which a snapshot can be made while the service keeps
-    /// running.
-    fn copy(&self) -> Option<Self> {
-        Some(self.clone())
-    }
-
-    #[cfg(feature = "programs")]
-    fn discardable_reply(output: &mut String) -> Option<&mut String> {
-        Some(output)
-    }
-
-    /// Returns the approximate size of a snapshot of the map, in bytes.
-    fn bytes(&self) -> Option<usize> {
-        Some(self.values.bytes())
     }
 }
 
@@ -171,17 +134,6 @@ mod tests {
         kv.apply(Command::Put { key: "a".into(), value: "3".into() });
         assert_eq!(get(&mut kv, "a"), "3");
         assert_eq!(get(&mut kv, "b"), "");
-    }
-
-    /// The labs' map and the real servers' map both use the encoding that this test expects, so any
-    /// server can read the snapshots of every release.
-    #[test]
-    fn the_lab_and_the_real_server_encode_snapshots_identically() {
-        let mut kv = Kv::default();
-        kv.apply(Command::Put { key: "key".into(), value: "value".into() });
-        let mut snapshot = Vec::new();
-        kv.snapshot(&mut snapshot);
-        assert_eq!(snapshot[4..], *b"\x01\x03key\x05value");
     }
 
     #[test]

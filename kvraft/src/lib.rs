@@ -30,7 +30,7 @@
 //!   serial number until it gets a reply.
 //! * **[`service`]** defines the RPC between clerk and server, and **[`server`]** assembles the
 //!   layers.
-//! * **[`kv`] is the service of this lab**, a map (`values.rs`). Nothing else in the crate is
+//! * **[`kv`] is the service of this lab**, a map. Nothing else in the crate is
 //!   specific to keys and values, and Lab 4 reuses it unchanged.
 //!
 //! # Why exactly-once execution is hard
@@ -58,7 +58,7 @@
 //!
 //! A Get goes through the log just like a Put. If the leader answered from its local map instead,
 //! it might have been replaced without knowing it, and would return a stale value. §8 of the paper
-//! shows how to avoid the log entry safely, and the real servers in this workspace do that.
+//! shows how to avoid the log entry safely.
 //!
 //! # The no-op
 //!
@@ -67,36 +67,24 @@
 //! there may be no active clerk, for example when a group of Lab 4B restarts during a shard move. A
 //! new leader that has such entries therefore appends a no-op. The service does this rather than
 //! Raft, because Raft's tests expect particular indices.
-//!
-//! # Real servers
-//!
-//! The feature `programs` adds the module `real_server`, which contains what `kvserver` needs in
-//! order to run as a real process. The lab's tests build neither this feature nor `read-index`, so
-//! you can skip all code under `#[cfg(feature = …)]`.
 
 #![warn(clippy::disallowed_methods)]
 
 pub mod clerk;
+mod embedding;
 pub mod kv;
 pub mod machine;
 mod raft_fallbacks;
-#[cfg(feature = "read-index")]
-mod read_index;
-#[cfg(feature = "programs")]
-pub mod real_server;
 mod replica;
 pub mod rsm;
 pub mod server;
 pub mod service;
 pub mod session;
-#[cfg(not(feature = "programs"))]
-mod values;
+pub mod type_checks;
 mod waiting;
 
 pub use clerk::Clerk;
 pub use kv::{Kv, KvClerk, KvServer};
 pub use machine::StateMachine;
-#[cfg(feature = "programs")]
-use real_server::values;
 pub use rsm::{NotLeader, Rsm};
 pub use server::Server;

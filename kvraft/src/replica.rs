@@ -1,30 +1,25 @@
 //! One server's copy of the state machine, and the decision when to take a snapshot of it.
 
-use std::mem;
-
-use labgob::{DecodeError, Decoder, VariantDigest};
 use raft::Persister;
 
-use crate::machine::StateMachine;
-
-/// A function that appends a snapshot of a state machine to a buffer.
-pub(crate) type WriteSnapshot<S> = fn(&mut S, &mut Vec<u8>);
+use crate::{
+    machine::StateMachine,
+    type_checks::{WriteSnapshot, restore_or_panic},
+};
 
 /// A state machine together with its storage.
 pub(crate) struct Replica<S> {
     pub(crate) machine: S,
     pub(crate) persister: Persister,
-    pub(crate) raft_state_bytes_max: Option<usize>,
+    raft_state_bytes_max: Option<usize>,
     /// The size of the commands that were applied since the last snapshot. The next snapshot would
     /// let Raft discard this many bytes of its log.
-    pub(crate) applied_bytes: usize,
+    applied_bytes: usize,
     /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,
     /// Calls [`StateMachine::snapshot`]. A [`Server`](crate::Server) also checks that the snapshot
     /// can be read, because it will replace the log.
-    pub(crate) write_snapshot: WriteSnapshot<S>,
-    /// Whether the next snapshot is restored on trial. That applies to the first one on a disk.
-    is_trial_due: bool,
+    write_snapshot: WriteSnapshot<S>,
 }
 
 impl<S: StateMachine> Replica<S> {
@@ -35,7 +30,6 @@ impl<S: StateMachine> Replica<S> {
         raft_state_bytes_max: Option<usize>,
         write_snapshot: WriteSnapshot<S>,
     ) -> Self {
-        let is_trial_due = !S::HAS_FROZEN_FORMAT && check_command_layout::<S>(&persister);
         let snapshot = persister.read_snapshot();
         let mut replica = Replica {
             machine,
@@ -44,12 +38,10 @@ impl<S: StateMachine> Replica<S> {
             applied_bytes: 0,
             snapshot_bytes: 0,
             write_snapshot,
-            is_trial_due,
         };
         if !snapshot.is_empty() {
             replica.install_snapshot(&snapshot);
         }
-        replica.report_size();
         replica
     }
 
@@ -58,20 +50,15 @@ impl<S: StateMachine> Replica<S> {
     }
 
     pub(crate) fn apply(&mut self, command: S::Command) -> S::Output {
-        let output = self.machine.apply(command);
-        // A real server must report the new size before it replies, because the client's next write
-        // may need the space that this command has freed.
-        self.report_size();
-        output
+        self.machine.apply(command)
     }
 
     // lab: 3B
-    /// Replaces the state machine's state with a snapshot.
+    /// Replaces the state machine's state with a snapshot. `restore_or_panic` decodes it.
     pub(crate) fn install_snapshot(&mut self, snapshot: &[u8]) {
-        restore(&mut self.machine, snapshot).unwrap_or_else(|error| unreadable("snapshot", &error));
+        restore_or_panic(&mut self.machine, snapshot);
         self.applied_bytes = 0;
         self.snapshot_bytes = snapshot.len();
-        self.report_size();
     }
 
     /// Records that an entry of this size was applied, and returns a snapshot to save if one is
@@ -107,70 +94,8 @@ impl<S: StateMachine> Replica<S> {
     /// Returns a snapshot of the state machine.
     fn encode_snapshot(&mut self) -> Vec<u8> {
         let mut snapshot = Vec::with_capacity(self.snapshot_bytes + self.snapshot_bytes / 4);
-        self.next_snapshot_writer()(&mut self.machine, &mut snapshot);
+        (self.write_snapshot)(&mut self.machine, &mut snapshot);
         self.snapshot_bytes = snapshot.len();
         snapshot
     }
-
-    /// Returns the function that writes the next snapshot into an empty buffer.
-    pub(crate) fn next_snapshot_writer(&mut self) -> impl FnOnce(&mut S, &mut Vec<u8>) + use<S> {
-        let (write_snapshot, is_trial) = (self.write_snapshot, mem::take(&mut self.is_trial_due));
-        move |machine, out| {
-            write_snapshot(machine, out);
-            if is_trial {
-                out.clear();
-                let ((), written) = VariantDigest::of_values_encoded_by(|| machine.snapshot(out));
-                restore_on_trial(machine, out, written);
-            }
-        }
-    }
-
-    /// Reports the state machine's size to a storage with a size limit. The lab's storage has none.
-    pub(crate) fn report_size(&self) {
-        #[cfg(feature = "programs")]
-        if self.persister.bytes_max().is_some() {
-            self.persister.count(self.machine.bytes());
-        }
-    }
-}
-
-/// Restores `machine` from a snapshot, of which no byte may be left over.
-pub(crate) fn restore(machine: &mut impl StateMachine, snapshot: &[u8]) -> Result<(), DecodeError> {
-    let mut decoder = Decoder::new(snapshot);
-    machine.restore(&mut decoder).and_then(|()| decoder.finish())
-}
-
-/// Restores `machine` from a snapshot whose variants have the digest `written`, and panics if that
-/// fails or gives other variants.
-pub(crate) fn restore_on_trial<S: StateMachine>(
-    machine: &mut S,
-    snapshot: &[u8],
-    written: VariantDigest,
-) {
-    const UNREADABLE: &str = "this service has written a snapshot that it cannot read";
-    restore(machine, snapshot).expect(UNREADABLE);
-    let mut again = Vec::with_capacity(snapshot.len());
-    let ((), restored) = VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut again));
-    written.check_decoded::<S>(restored).expect(UNREADABLE);
-}
-
-/// Panics if the storage's directory has commands that the service could misread. Returns whether
-/// there is a directory.
-fn check_command_layout<S: StateMachine>(persister: &Persister) -> bool {
-    let checked = persister.update_command_layout(|recorded| {
-        labgob::check_layout_change::<S::Command>(recorded, S::SAME_BYTES_AS).map_err(|change| {
-            format!(
-                "{change}Undo the change, and add new variants only at the end. If the bytes mean \
-                 the same, add the layout's number to `StateMachine::SAME_BYTES_AS`"
-            )
-        })
-    });
-    checked.unwrap_or_else(|error| panic!("this service refuses its log in {error}"))
-}
-
-/// Panics because the log or a snapshot cannot be decoded.
-pub(crate) fn unreadable(data: &str, error: &DecodeError) -> ! {
-    panic!(
-        "this service cannot read its {data}, perhaps because a stored type has changed: {error}"
-    )
 }

@@ -9,10 +9,11 @@ use labrpc::{ClientEnd, Service};
 use serde::{Deserialize, Serialize};
 use tarpc::RequestName;
 
+pub use crate::type_checks::{assert_intact, assert_loggable};
 use crate::{machine::StateMachine, rsm::Rsm, session::ExactlyOnce, session::Request};
 
 /// Name of the service on the network.
-const SERVICE_NAME: &str = "Rsm";
+pub const SERVICE_NAME: &str = "Rsm";
 
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,39 +51,12 @@ async fn handle_request<S: StateMachine>(
     rsm: &Rsm<ExactlyOnce<S>>,
     request: Request<S::Command>,
 ) -> Reply<S::Output> {
-    #[cfg(feature = "read-index")]
-    if S::is_read(&request.command) {
-        let command = request.command.clone();
-        if let Some(output) = rsm.read(|machine| machine.read(command)).await {
-            return Reply::Done(output);
-        }
-    }
     let output = rsm.submit(request).await.ok().flatten();
     reply_from_output(output)
 }
 
 /// Converts an output to a reply. An outdated request has no output, but its client has already had
 /// the reply and is no longer waiting, so it does not matter what we send.
-fn reply_from_output<T>(output: Option<T>) -> Reply<T> {
+pub fn reply_from_output<T>(output: Option<T>) -> Reply<T> {
     output.map_or(Reply::NotLeader, Reply::Done)
-}
-
-/// Checks a command before a clerk sends it. The servers would refuse it forever if it were
-/// unreadable.
-///
-/// # Panics
-/// Panics if labgob could not read the command back from the log.
-pub fn assert_loggable<S: StateMachine>(command: &S::Command) {
-    // A log entry holds the command in an `Option`, which adds one level of nesting.
-    labgob::check_readable::<Option<S::Command>>(&Some(command))
-        .unwrap_or_else(|error| panic!("this command cannot be logged: {error}"));
-}
-
-/// Checks an output that a clerk has received.
-///
-/// # Panics
-/// Panics if labgob has decoded another enum variant than the server encoded.
-pub fn assert_intact<S: StateMachine>(output: &S::Output) {
-    labgob::check_received(output)
-        .unwrap_or_else(|error| panic!("this output cannot be trusted: {error}"));
 }

@@ -6,8 +6,8 @@
 //!
 //! * **The session table is part of the replicated state.** Only applied entries add requests to
 //!   it, so all servers agree on what is a duplicate. If RPC handlers updated it, it would differ
-//!   from server to server. A server may discard a stored reply by itself, as `server.rs` does with
-//!   one that would make a snapshot unreadable, but the request then remains a duplicate.
+//!   from server to server. A server may discard a stored reply by itself, as `type_checks.rs` does
+//!   with one that would make a snapshot unreadable, but the request then remains a duplicate.
 //! * **The table is part of the snapshot**, and is saved atomically with the rest of the state. A
 //!   server that restored only one of the two would execute a duplicate or skip a command.
 //! * **A single `apply` does everything.** It looks up the client, executes the command, and stores
@@ -68,7 +68,8 @@ pub enum Seen<T> {
 /// shard, because shards move between groups independently.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sessions<T> {
-    pub(crate) last: HashMap<ClientId, (Serial, Option<T>)>,
+    /// The serial number of each client's latest call, and its reply if that is stored.
+    pub last: HashMap<ClientId, (Serial, Option<T>)>,
 }
 
 impl<T> Default for Sessions<T> {
@@ -126,6 +127,11 @@ impl<S: StateMachine> ExactlyOnce<S> {
         &self.machine
     }
 
+    /// Returns both parts for a change that is not a command, such as discarding a stored reply.
+    pub fn parts_mut(&mut self) -> (&mut S, &mut Sessions<S::Output>) {
+        (&mut self.machine, &mut self.sessions)
+    }
+
     /// Returns the type tag of the session table in a snapshot.
     fn sessions_tag() -> Tag {
         S::SESSIONS.unwrap_or_else(Tag::of::<Sessions<S::Output>>)
@@ -180,44 +186,6 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
 
     fn is_read(request: &Self::Command) -> bool {
         S::is_read(&request.command)
-    }
-
-    // --- Only the real servers use the following items. The labs do not need them. ---
-
-    const SAME_BYTES_AS: &[u32] = S::SAME_BYTES_AS;
-    const HAS_FROZEN_FORMAT: bool = S::HAS_FROZEN_FORMAT;
-
-    /// Returns a copy of the session table and the wrapped state machine, or `None` if that state
-    /// machine cannot be copied cheaply.
-    fn copy(&self) -> Option<Self> {
-        Some(ExactlyOnce { machine: self.machine.copy()?, sessions: self.sessions.clone() })
-    }
-
-    /// Returns the approximate size in bytes of the wrapped state machine's snapshot, if it is
-    /// known. The session table is not counted.
-    fn bytes(&self) -> Option<usize> {
-        self.machine.bytes()
-    }
-
-    #[cfg(feature = "programs")]
-    fn stored_replies(&mut self) -> Vec<((ClientId, Serial), &mut String)> {
-        let replies = self.sessions.last.iter_mut().filter_map(|(client, (serial, answer))| {
-            Some(((*client, *serial), S::discardable_reply(answer.as_mut()?)?))
-        });
-        replies.collect()
-    }
-
-    #[cfg(feature = "programs")]
-    fn stored_output(&self, request: &Self::Command) -> Option<Self::Output> {
-        let Seen::Yes(answer) = self.sessions.seen(request.client, request.serial) else {
-            return None;
-        };
-        Some(Some(answer))
-    }
-
-    /// Returns the client ID and serial number of the request, which identify its retries.
-    fn call(request: &Self::Command) -> Option<(ClientId, Serial)> {
-        Some((request.client, request.serial))
     }
 }
 

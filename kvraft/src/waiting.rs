@@ -36,22 +36,22 @@ impl std::error::Error for NotLeader {}
 type CommandResult<T> = Result<T, NotLeader>;
 
 /// The channel on which a caller receives the result of its command.
-pub(crate) type AnswerReceiver<T> = oneshot::Receiver<CommandResult<T>>;
+pub type AnswerReceiver<T> = oneshot::Receiver<CommandResult<T>>;
 
 /// The commands that were submitted to this server and have not been answered yet. From front to
 /// back, their indices strictly increase and their terms never decrease.
 pub(crate) struct WaitingCallers<T> {
-    pub(crate) waiters: VecDeque<WaitingCaller<T>>,
+    waiters: VecDeque<WaitingCaller<T>>,
 }
 
 /// A caller that is waiting for the result of its command, with the log entry that holds the
 /// command.
-pub(crate) struct WaitingCaller<T> {
-    pub(crate) index: Index,
-    pub(crate) term: Term,
+struct WaitingCaller<T> {
+    index: Index,
+    term: Term,
     /// The entry that was passed to Raft. No two entries are equal, even across servers.
     entry: Bytes,
-    pub(crate) answer_to: oneshot::Sender<CommandResult<T>>,
+    answer_to: oneshot::Sender<CommandResult<T>>,
 }
 
 impl<T> WaitingCaller<T> {

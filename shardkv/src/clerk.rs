@@ -1,22 +1,20 @@
 //! The client side of the service: finds the group that owns a key, and then that group's leader.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{collections::HashMap, marker::PhantomData, sync::Arc, time::Duration};
 
 use kvraft::{
     clerk::{Group, Identity},
-    kv::Command,
+    kv::{Command, Kv},
     session::Request,
 };
 use labrpc::End;
 use shardctrler::Config;
-use tarpc::{client::RpcError, context};
 use tokio::time::{sleep, timeout};
 
 use crate::{
     directory::{EndpointCache, MakeEnd, ServerRpcClient},
     key::key2shard,
-    rpc::Refusal,
-    transport::{ActiveTransport, Transport},
+    generic::Store,
 };
 
 /// How long to wait before asking the controller for a newer configuration, as in the course.
@@ -26,7 +24,7 @@ const CONFIG_QUERY_PAUSE: Duration = Duration::from_millis(100);
 const EARLY_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A client. It makes one call at a time, and retries forever.
-pub struct Clerk {
+pub struct Clerk<S = Kv> {
     controller: shardctrler::Clerk,
     directory: Arc<EndpointCache>,
     /// The newest configuration that this clerk has fetched. It is refreshed only when a group
@@ -36,20 +34,14 @@ pub struct Clerk {
     identity: Identity,
     /// Whether the next call begins with a query to the controller.
     queries_first: bool,
+    store: PhantomData<S>,
 }
 
 impl Clerk {
     /// Creates a client. `controller` holds one endpoint per controller server. `make_end` creates
     /// endpoints for the servers that are listed in the configurations.
     pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
-        Clerk {
-            controller: shardctrler::Clerk::new(controller),
-            directory: Arc::new(EndpointCache::new(make_end)),
-            config: Config::default(),
-            groups: HashMap::new(),
-            identity: Identity::new(),
-            queries_first: false,
-        }
+        Self::for_store(controller, make_end)
     }
 
     /// Returns the value of a key, or an empty string if the key does not exist. Retries forever.
@@ -75,6 +67,21 @@ impl Clerk {
     pub async fn append(&mut self, key: &str, value: &str) {
         self.submit(Command::Append { key: key.into(), value: value.into() }).await;
     }
+}
+
+impl<S: Store> Clerk<S> {
+    /// Like [`Clerk::new`], for any store.
+    pub fn for_store(controller: &[End], make_end: MakeEnd) -> Self {
+        Clerk {
+            controller: shardctrler::Clerk::new(controller),
+            directory: Arc::new(EndpointCache::new(make_end)),
+            config: Config::default(),
+            groups: HashMap::new(),
+            identity: Identity::new(),
+            queries_first: false,
+ store: PhantomData,
+        }
+    }
 
     /// Executes a command exactly once, and returns its output. Retries forever.
     ///
@@ -82,7 +89,7 @@ impl Clerk {
     /// If the future is dropped, the command is executed at most once. That may happen later, but
     /// not after this clerk's next call on the same shard has taken effect. The clerk can be used
     /// again.
-    pub async fn submit(&mut self, command: Command) -> String {
+    pub async fn submit(&mut self, command: S::Command) -> String {
         // Calls with a short deadline may all be dropped while they wait for a group that has left.
         // So while calls are dropped, every second one asks the controller first.
         let queries_first = self.queries_first;
@@ -100,14 +107,15 @@ impl Clerk {
     // lab: 4B
     /// Sends a command to the group that owns its key's shard. If that group rejects it or does not
     /// reply, asks the controller for a newer configuration and retries. Every attempt must send
-    /// the same request, so that the servers can recognise a retry.
-    async fn send_until_answered(&mut self, command: Command) -> String {
-        let shard = key2shard(command.key());
+    /// the same request, so that the servers can recognise a retry. `S::key` returns the key, and
+    /// `S::send` tries one group.
+    async fn send_until_answered(&mut self, command: S::Command) -> String {
+        let shard = key2shard(S::key(&command));
         // Use one request for all attempts and all groups. Its serial number identifies the
         // retries.
         let request = self.identity.request(command);
         loop {
-            if let Some(Ok(value)) = self.send_to_shard_owner(shard, &request).await {
+            if let Some(value) = self.send_to_shard_owner(shard, &request).await {
                 return value;
             }
             sleep(CONFIG_QUERY_PAUSE).await;
@@ -117,33 +125,17 @@ impl Clerk {
 
     // lab: 4B, helper
     /// Sends the request to the shard's owner in our configuration. Returns `None` if the shard has
-    /// no owner, or none of the owner's servers answers.
+    /// no owner, or the owner does not execute the request.
     async fn send_to_shard_owner(
         &mut self,
         shard: usize,
-        request: &Request<Command>,
-    ) -> Option<Result<String, WrongGroup>> {
+        request: &Request<S::Command>,
+    ) -> Option<String> {
         let servers = self.config.servers_of(shard)?;
         if !self.groups.contains_key(servers) {
             self.groups.insert(servers.to_vec(), self.directory.group(servers));
         }
         let group = self.groups.get_mut(servers)?;
-        ActiveTransport::send(group, request, send_to_server_once).await
+        S::send(group, request).await
     }
-}
-
-/// The group does not serve the key, so there is no point in trying its other servers.
-struct WrongGroup;
-
-// lab: 4B, helper
-/// Sends the request to one server, once.
-async fn send_to_server_once(
-    server: ServerRpcClient,
-    request: Request<Command>,
-) -> Result<Option<Result<String, WrongGroup>>, RpcError> {
-    Ok(match server.submit(context::current(), request).await? {
-        Ok(value) => Some(Ok(value)),
-        Err(Refusal::WrongGroup) => Some(Err(WrongGroup)),
-        Err(Refusal::WrongLeader | Refusal::NotReady) => None,
-    })
 }

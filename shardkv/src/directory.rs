@@ -14,7 +14,7 @@ use crate::rpc::{ServerEnd, ShardKvServiceClient};
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
 /// An RPC client for one server.
-pub(crate) type ServerRpcClient = ShardKvServiceClient<ServerEnd>;
+pub type ServerRpcClient = ShardKvServiceClient<ServerEnd>;
 
 /// A cache of endpoints, so that all calls and configurations share one endpoint per server.
 pub(crate) struct EndpointCache {

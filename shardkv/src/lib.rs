@@ -18,6 +18,9 @@
 //!  other groups ◄── pull, delete ── movers.rs ──┘
 //! ```
 //!
+//! In this lab, the type parameter `S` is always Lab 3's map, and `R` is always `Rsm<ShardKv>`. The
+//! file [`generic`] has their traits, and the calls to other servers.
+//!
 //! # The states of a shard
 //!
 //! A group keeps a [`Status`] for each shard, which only log entries can change:
@@ -86,8 +89,7 @@
 //!
 //! # Limitations
 //!
-//! In the lab, a shard is sent in one message and stored in one log entry (`transport.rs`). The
-//! real servers send a large shard in chunks.
+//! A shard is sent in one message and stored in one log entry.
 //!
 //! When a gid joins again on new servers, the transfers of its old servers stay listed as unfinished
 //! in the new state. They hold no data and delay no shard, but the leader keeps asking for them.
@@ -97,21 +99,19 @@
 mod clerk;
 mod configurations;
 mod directory;
+pub mod generic;
 mod handover;
 mod key;
 mod machine;
 mod movers;
 mod place;
-#[cfg(feature = "servers")]
-pub mod real_server;
 mod rpc;
 mod server;
 mod shared;
-mod transport;
 mod views;
 
 pub use clerk::Clerk;
-pub use directory::MakeEnd;
+pub use directory::{MakeEnd, ServerRpcClient};
 pub use handover::{Arrival, Departure, HandOver, SHARD, Shard};
 pub use key::key2shard;
 pub use machine::{Command, Output, ShardKv, Status};

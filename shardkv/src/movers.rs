@@ -4,7 +4,6 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use kvraft::clerk::{Group, ROUND_PAUSE};
-use tarpc::{client::RpcError, context};
 use tokio::task::JoinSet;
 
 use crate::{
@@ -12,17 +11,18 @@ use crate::{
     handover::HandOver,
     machine::Command,
     shared::Shared,
-    transport::{ActiveTransport, Transport},
+    generic::Replicated,
 };
 
 /// How often to check for unfinished transfers. Only a new leader needs this polling, to find the
 /// transfers that the previous leader left behind.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-impl Shared {
+impl<R: Replicated> Shared<R> {
     // lab: 4B
     /// Runs all incoming transfers while this server is the leader. Each transfer has its own task,
-    /// so that a dead group delays only its own shards. `ActiveTransport::pull` requests the data.
+    /// so that a dead group delays only its own shards.
+    /// `request_shard` and `request_deletion` of `Replicated` call the source group.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();
@@ -77,7 +77,7 @@ impl Shared {
         id: HandOver,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
-        let contents = ActiveTransport::pull(self, id, source).await?;
+        let contents = source.ask_all(|server| self.rsm.request_shard(server, id)).await?;
         self.trace_transfer_step(id, contents.len(), "pulled");
         self.rsm.submit(Command::Install { id, contents }).await.ok()?;
         self.trace_transfer_step(id, 0, "installed");
@@ -92,7 +92,7 @@ impl Shared {
         id: HandOver,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
-        source.ask_all(|server| request_deletion(server, id)).await?;
+        source.ask_all(|server| R::request_deletion(server, id)).await?;
         self.trace_transfer_step(id, 0, "deleted");
         self.rsm.submit(Command::Settle(id)).await.ok()?;
         self.trace_transfer_step(id, 0, "settled");
@@ -102,11 +102,4 @@ impl Shared {
     fn trace_transfer_step(&self, HandOver { num, shard }: HandOver, bytes: usize, step: &str) {
         tracing::trace!(target: "shardkv", topic = "SHARD", server = &*self.name, gid = self.gid, num, shard, bytes, "{step}");
     }
-}
-
-// lab: 4B, helper
-/// Asks one server of the source group to delete the shard's data. Returns `Ok(None)` if that
-/// server refuses.
-async fn request_deletion(server: ServerRpcClient, id: HandOver) -> Result<Option<()>, RpcError> {
-    Ok(server.delete(context::current(), id).await?.ok())
 }

@@ -38,8 +38,9 @@ pub trait ShardKvService {
 /// An endpoint for calling one server.
 pub type ServerEnd = ClientEnd<ShardKvServiceRequest, ShardKvServiceResponse>;
 
-/// Returns the untyped endpoint of a server, for calling its other services.
-#[cfg(feature = "servers")]
-pub(crate) fn untyped_endpoint(server: &ShardKvServiceClient<ServerEnd>) -> &labrpc::End {
-    server.0.untyped()
+impl ShardKvServiceClient<ServerEnd> {
+    /// Returns the untyped endpoint of the server.
+    pub fn end(&self) -> &labrpc::End {
+        self.0.untyped()
+    }
 }

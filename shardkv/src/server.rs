@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use kvraft::{Rsm, kv, session::Request};
+use kvraft::{Rsm, StateMachine, kv, session::Request};
 use labrpc::{End, Service};
 use raft::Raft;
 use tarpc::{context::Context, server::Serve as _};
@@ -11,19 +11,24 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    directory::EndpointCache,
-    handover::{Departure, HandOver},
+    directory::{EndpointCache, MakeEnd},
+    handover::{Departure, HandOver, SHARD, Shard},
     machine::{Command, Output, ShardKv},
     place::Place,
     rpc::{Refusal, ShardKvService},
     shared::Shared,
-    transport::{ActiveTransport, Transport},
+    generic::Replicated,
 };
 
 /// A server. Clones are handles to the same server.
-#[derive(Clone)]
-pub struct ShardKvServer {
-    pub(crate) shared: Arc<Shared>,
+pub struct ShardKvServer<R = Rsm<ShardKv>> {
+    shared: Arc<Shared<R>>,
+}
+
+impl<R> Clone for ShardKvServer<R> {
+    fn clone(&self) -> Self {
+        ShardKvServer { shared: self.shared.clone() }
+    }
 }
 
 impl ShardKvServer {
@@ -35,10 +40,43 @@ impl ShardKvServer {
     pub fn start(place: Place) -> ShardKvServer {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
         let name = peers[me].server_name().unwrap_or_default();
+        let rsm = Rsm::make(peers, me, persister, raft_state_bytes_max, ShardKv::new(gid));
+        Self::start_tasks(rsm, name, &controller, make_end)
+    }
+
+    /// Returns this server's RPC services: one for clerks and other groups, and Raft's for the
+    /// other servers of its group.
+    pub fn services(&self) -> labrpc::Server {
+        let server = self.clone();
+        let service = Service::new("ShardKvService", move |ctx, request| {
+            server.clone().serve().serve(ctx, request)
+        });
+        labrpc::Server::new().with(service).with(self.raft().service())
+    }
+}
+
+impl ShardKvService for ShardKvServer {
+    async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
+        self.execute(request).await
+    }
+
+    async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
+        let contents = self.departing_shard(id)?;
+        Ok(SHARD.encode(&contents).expect("a shard can be encoded").into())
+    }
+
+    async fn delete(self, _: Context, id: HandOver) -> Result<(), Refusal> {
+        self.delete_shard(id).await
+    }
+}
+
+impl<R: Replicated> ShardKvServer<R> {
+    /// Starts the background tasks of a server around `rsm`. Traces call the server `name`.
+    pub fn start_tasks(rsm: R, name: String, controller: &[End], make_end: MakeEnd) -> Self {
         let shared = Arc::new(Shared {
-            gid,
+            gid: rsm.inspect(ShardKv::gid),
             name,
-            rsm: Rsm::make(peers, me, persister, raft_state_bytes_max, ShardKv::new(gid)),
+            rsm,
             directory: EndpointCache::new(make_end),
             behind: Notify::new(),
             reconfigured: Notify::new(),
@@ -69,19 +107,8 @@ impl ShardKvServer {
     }
 
     /// Returns the replicated state machine.
-    pub fn rsm(&self) -> &Rsm<ShardKv> {
+    pub fn rsm(&self) -> &R {
         &self.shared.rsm
-    }
-
-    /// Returns this server's RPC services: one for clerks and other groups, and Raft's for the
-    /// other servers of its group.
-    pub fn services(&self) -> labrpc::Server {
-        let server = self.clone();
-        let service = Service::new("ShardKvService", move |ctx, request| {
-            server.clone().serve().serve(ctx, request)
-        });
-        let services = labrpc::Server::new().with(service).with(self.raft().service());
-        ActiveTransport::add_services(self, services)
     }
 
     /// Stops the server. See [`Rsm::kill`].
@@ -89,12 +116,13 @@ impl ShardKvServer {
         self.shared.killed.cancel();
         self.shared.rsm.kill();
     }
-}
 
-impl ShardKvService for ShardKvServer {
     // lab: 4B
     /// Executes a clerk's request by sending it through the log.
-    async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
+    ///
+    /// # Errors
+    /// Returns the reason why the clerk must try again elsewhere or later.
+    pub async fn execute(&self, request: Request<<R::Store as StateMachine>::Command>) -> Result<String, Refusal> {
         if !self.shared.has_caught_up() {
             let is_leader = self.shared.is_leader();
             return Err(if is_leader { Refusal::NotReady } else { Refusal::WrongLeader });
@@ -109,9 +137,11 @@ impl ShardKvService for ShardKvServer {
     }
 
     // lab: 4B
-    /// Returns the data of a departing shard to the destination group. `ActiveTransport::encode`
-    /// encodes it.
-    async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
+    /// Returns the data of a departing shard, for the destination group.
+    ///
+    /// # Errors
+    /// Returns [`Refusal::NotReady`] if this server does not have the data.
+    pub fn departing_shard(&self, id: HandOver) -> Result<Arc<Shard<R::Store>>, Refusal> {
         if self.shared.killed.is_cancelled() {
             return Err(Refusal::NotReady);
         }
@@ -124,8 +154,7 @@ impl ShardKvService for ShardKvServer {
             Some(Departure::Ready(contents)) => Some(contents.clone()),
             Some(Departure::Expected) | None => None,
         });
-        let contents = contents.ok_or(Refusal::NotReady)?;
-        Ok(ActiveTransport::encode(id, &contents))
+        contents.ok_or(Refusal::NotReady)
     }
 
     // lab: 4B
@@ -136,7 +165,10 @@ impl ShardKvService for ShardKvServer {
     /// that started the transfer. The destination pulled the data from a server that had applied
     /// that configuration, so it is committed and every leader has it (Leader Completeness, Figure
     /// 3).
-    async fn delete(self, _: Context, id: HandOver) -> Result<(), Refusal> {
+    ///
+    /// # Errors
+    /// Returns [`Refusal::WrongLeader`] if this server cannot commit the deletion.
+    pub async fn delete_shard(&self, id: HandOver) -> Result<(), Refusal> {
         let done = self.shared.rsm.submit(Command::Delete(id)).await;
         done.map(drop).map_err(|_| Refusal::WrongLeader)
     }

@@ -2,7 +2,6 @@
 
 use std::sync::OnceLock;
 
-use kvraft::Rsm;
 use shardctrler::{ConfigNum, Gid};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -10,15 +9,16 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     configurations::POLL_INTERVAL,
     directory::EndpointCache,
-    machine::{ShardKv, Status},
+    generic::Replicated,
+    machine::Status,
 };
 
 /// One server's identity, its replicated state machine, and the signals that wake its tasks.
-pub(crate) struct Shared {
+pub(crate) struct Shared<R> {
     pub(crate) gid: Gid,
     /// This server's name in traces.
     pub(crate) name: String,
-    pub(crate) rsm: Rsm<ShardKv>,
+    pub(crate) rsm: R,
     pub(crate) directory: EndpointCache,
     /// Notified when another group turns out to have a newer configuration than we do.
     pub(crate) behind: Notify,
@@ -29,7 +29,7 @@ pub(crate) struct Shared {
     pub(crate) catch_up_target: OnceLock<ConfigNum>,
 }
 
-impl Shared {
+impl<R: Replicated> Shared<R> {
     /// Returns whether this server believes that it is the leader. It does no harm if that is out
     /// of date, because nothing takes effect until it has been committed.
     pub(crate) fn is_leader(&self) -> bool {
@@ -55,7 +55,7 @@ impl Shared {
     /// that a group with any client's session has caught up before, so it needs no controller to
     /// resume after a restart. A group without sessions does.
     pub(crate) fn has_caught_up(&self) -> bool {
-        let has_sessions = |status: &Status| match status {
+        let has_sessions = |status: &Status<R::Store>| match status {
             Status::Serving(shard) | Status::Parked(shard) => !shard.sessions().is_empty(),
             Status::Absent | Status::Arriving => false,
         };

@@ -1,4 +1,4 @@
-//! Sends large commands over a real network.
+//! The clients of both stores, which can send large commands over a real network.
 //!
 //! Transmitting a large command keeps both sides busy. A clerk therefore sends it only to a server
 //! that has just answered a small probe, and waits longer for the reply. Otherwise, clerks that are
@@ -19,12 +19,15 @@ use tokio::{
     time::sleep,
 };
 
-use crate::{
-    KvClerk,
-    clerk::{Group, ROUND_PAUSE, send_request_once},
-    kv::{Command, Kv},
+use kvraft::{
+    clerk::{Group, Identity, ROUND_PAUSE, send_request_once},
+    service::ServiceEnd,
     session::Request,
 };
+use labrpc::End;
+use redis_front_end::slot;
+
+use crate::{Command, Kv, Steps, stored_key};
 
 /// How much longer a clerk waits for the reply, for each megabyte of the command.
 const TIME_PER_MEGABYTE: Duration = Duration::from_millis(125);
@@ -45,44 +48,50 @@ impl Command {
     }
 }
 
-impl Request<Command> {
-    /// If this request is large, returns a probe: a small Get that only the leader of the key's
+    /// If a request is large, returns a probe: a small Get that only the leader of the key's
     /// group can answer. Returns `None` for a small request.
-    pub fn probe(&self) -> Option<Request<Command>> {
+    pub(crate) fn probe(request: &Request<Command>) -> Option<Request<Command>> {
         // Lab 4 assigns keys to shards by their first byte.
-        let command = Command::Get { key: self.command.key().chars().take(1).collect() };
+        let command = Command::Get { key: request.command.key().chars().take(1).collect() };
         // The probe needs another client ID, or the session table would treat the large request as
         // outdated. That ID is derived from ours and not random, because the service keeps every
         // session forever.
-        self.command.is_large().then_some(Request {
-            client: !self.client,
-            serial: self.serial,
+        request.command.is_large().then_some(Request {
+            client: !request.client,
+            serial: request.serial,
             command,
         })
     }
-}
 
-impl<E: Clone> Group<E> {
-    /// Sends a request only to the server that answered most recently, with a timeout that grows
-    /// with the request's size. Returns `None` if that server does not answer or is not the leader.
-    ///
-    /// # Cancel safety
-    /// If the future is dropped, the request may still be executed.
-    pub async fn ask_last<T, F>(
-        &self,
-        request: &Request<Command>,
-        ask: impl FnOnce(E) -> F,
-    ) -> Option<T>
-    where
-        F: Future<Output = Result<Option<T>, RpcError>>,
-    {
-        let longest = self.timer.timeout()
-            + TIME_PER_MEGABYTE * (request.command.added_bytes_max() >> 20) as u32;
-        // Without the box, every future of a clerk would reserve space for several copies of this
-        // future.
-        let answer = Box::pin(ask(self.servers[self.leader].clone()));
-        idle_timeout(longest, poll_blocking(answer)).await?.ok()?
+/// Tries the servers of a group like [`Group::ask_all`], and returns the answer to `request`.
+/// `attempt` tries one server. If there is a [`probe`], and `is_refusal` holds for its answer, that
+/// answer is returned instead.
+///
+/// # Cancel safety
+/// If the future is dropped, the request may still be executed.
+pub(crate) async fn send_any_size<'a, E: Clone, T, F>(
+    group: &mut Group<E>,
+    request: &'a Request<Command>,
+    probe: Option<&'a Request<Command>>,
+    is_refusal: fn(&T) -> bool,
+    attempt: impl Fn(E, &'a Request<Command>) -> F,
+) -> Option<T>
+where
+    F: Future<Output = Result<Option<T>, RpcError>>,
+{
+    let Some(probe) = probe else {
+        return group.ask_all(|server| attempt(server, request)).await;
+    };
+    let answer = group.ask_all(|server| attempt(server, probe)).await?;
+    if is_refusal(&answer) {
+        return Some(answer);
     }
+    let longest =
+        group.timer.timeout() + TIME_PER_MEGABYTE * (request.command.added_bytes_max() >> 20) as u32;
+    // Without the box, every future of a clerk would reserve space for several copies of this
+    // future.
+    let answer = Box::pin(attempt(group.servers[group.leader].clone(), request));
+    idle_timeout(longest, poll_blocking(answer)).await?.ok()?
 }
 
 /// Awaits a future that may block for a long time when it is polled. During each poll, the runtime
@@ -95,17 +104,32 @@ async fn poll_blocking<T>(work: impl Future<Output = T>) -> T {
     poll_fn(|context| block_in_place(|| work.as_mut().poll(context))).await
 }
 
+/// A client of Lab 4's store. Create it with [`shardkv::Clerk::for_store`].
+pub type ShardClerk = shardkv::Clerk<Kv>;
+
+/// A client of Lab 3's store.
+pub struct KvClerk {
+    group: Group<ServiceEnd<Kv>>,
+    identity: Identity,
+}
+
 impl KvClerk {
-    /// Like [`Clerk::submit`](crate::Clerk::submit), but suitable for commands of any size.
+    /// Creates a client. `servers` holds one endpoint per server, in any order.
+    pub fn new(servers: &[End]) -> Self {
+        let ends = servers.iter().map(|end| end.client().attended().strict());
+        KvClerk { group: Group::new(ends.collect()), identity: Identity::new() }
+    }
+
+    /// Like [`kvraft::Clerk::submit`], but suitable for commands of any size.
     ///
     /// # Cancel safety
-    /// The same as for [`Clerk::submit`](crate::Clerk::submit).
-    pub async fn submit_any_size(&mut self, command: Command) -> String {
+    /// The same as for [`kvraft::Clerk::submit`].
+    pub async fn submit(&mut self, command: Command) -> String {
         let request = self.identity.request(command);
         self.retry_until_answered(&request).await
     }
 
-    /// Like [`KvClerk::submit_any_size`], but keeps pipelined commands in order. The clerk's first
+    /// Like [`KvClerk::submit`], but keeps pipelined commands in order. The clerk's first
     /// server must be the local one, which believes that it leads. A small command is sent there at
     /// once. If that attempt fails, or the command is large, it waits for `turn`, which completes
     /// when all earlier commands of the pipeline have completed.
@@ -128,23 +152,10 @@ impl KvClerk {
 
     /// Sends the request until a server answers it.
     async fn retry_until_answered(&mut self, request: &Request<Command>) -> String {
-        let probe = request.probe();
+        let probe = probe(request);
         loop {
-            let answer = match &probe {
-                None => self.group.ask_all(|server| send_request_once::<Kv>(server, request)).await,
-                Some(probe) => match self
-                    .group
-                    .ask_all(|server| send_request_once::<Kv>(server, probe))
-                    .await
-                {
-                    Some(_) => {
-                        self.group
-                            .ask_last(request, |server| send_request_once::<Kv>(server, request))
-                            .await
-                    }
-                    None => None,
-                },
-            };
+            let attempt = send_request_once::<Kv>;
+            let answer = send_any_size(&mut self.group, request, probe.as_ref(), |_| false, attempt).await;
             if let Some(output) = answer {
                 return output;
             }
@@ -153,18 +164,84 @@ impl KvClerk {
     }
 }
 
+/// A clerk of Lab 3 or Lab 4. It takes keys in the same form as a Redis client, without the digit
+/// that Lab 4 puts in front of a stored key.
+pub enum AnyClerk {
+    /// A clerk of Lab 3's single group.
+    Lab3(KvClerk),
+    /// A clerk of Lab 4, which finds the groups through the controller.
+    Lab4(Box<ShardClerk>),
+}
+
+impl AnyClerk {
+    /// Executes a command exactly once. Retries forever.
+    ///
+    /// # Cancel safety
+    /// The same as for [`kvraft::Clerk::submit`].
+    pub async fn submit(&mut self, mut command: Command) -> String {
+        match self {
+            AnyClerk::Lab3(clerk) => clerk.submit(command).await,
+            AnyClerk::Lab4(clerk) => {
+                if let Command::Get { key }
+                | Command::Put { key, .. }
+                | Command::Append { key, .. } = &mut command
+                {
+                    *key = stored_key(key, slot(key));
+                }
+                clerk.submit(command).await
+            }
+        }
+    }
+
+    /// Sets a value exactly once. Unlike [`Command::Put`], this does not wait if the store is full.
+    ///
+    /// # Errors
+    /// Returns the server's message if the store is full. The value is then unchanged.
+    ///
+    /// # Cancel safety
+    /// The same as for [`kvraft::Clerk::submit`].
+    pub async fn put(&mut self, key: String, value: String) -> Result<(), String> {
+        self.write(Steps::put(self.stored_key(key), value)).await
+    }
+
+    /// Appends to a value exactly once. Unlike [`Command::Append`], this enforces the size limit of
+    /// a value, and does not wait if the store is full.
+    ///
+    /// # Errors
+    /// Returns the server's message if the value would become too large or the store is full. The
+    /// value is then unchanged.
+    ///
+    /// # Cancel safety
+    /// The same as for [`kvraft::Clerk::submit`].
+    pub async fn append(&mut self, key: String, value: String) -> Result<(), String> {
+        self.write(Steps::append(self.stored_key(key), value)).await
+    }
+
+    fn stored_key(&self, key: String) -> String {
+        match self {
+            AnyClerk::Lab3(_) => key,
+            AnyClerk::Lab4(_) => stored_key(&key, slot(&key)),
+        }
+    }
+
+    async fn write(&mut self, steps: Steps) -> Result<(), String> {
+        let output = self.submit(Command::Steps(steps)).await;
+        Steps::refusal(&output).map_or(Ok(()), Err)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::{Arc, Mutex};
 
-    use labrpc::{End, Latency, Network, Server, Service};
+    use kvraft::service::Reply;
+    use labrpc::{Latency, Network, Server, Service};
     use tokio::time::timeout;
 
     use super::*;
-    use crate::{
-        clerk::{ANSWER_TIMEOUT, Identity},
-        service::Reply,
-    };
+
+    /// The timeout of a new clerk's attempts.
+    const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
     /// Adds a server with this service to the network, and returns an endpoint for it.
     fn add_server_and_connect(net: &Network, server: usize, service: Service) -> End {
@@ -195,12 +272,12 @@ mod tests {
         let mut clerk = KvClerk::new(&ends);
         clerk.group.leader = 1;
         let value = "v".repeat(LARGE_DATA_THRESHOLD_BYTES);
-        let put = clerk.submit_any_size(Command::Put { key: "k".into(), value: value.clone() });
+        let put = clerk.submit(Command::Put { key: "k".into(), value: value.clone() });
         assert_eq!(timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"), "done");
         assert_eq!(*received.lock().expect("not poisoned"), [(1, false), (1, true)]);
         received.lock().expect("not poisoned").clear();
         clerk.group.leader = 0;
-        let put = clerk.submit_any_size(Command::Put { key: "k".into(), value });
+        let put = clerk.submit(Command::Put { key: "k".into(), value });
         timeout(ANSWER_TIMEOUT, put).await.expect_err("server 0 rejects large commands");
         assert!(
             received.lock().expect("not poisoned").iter().all(|(server, _)| *server == 0),
@@ -230,10 +307,10 @@ mod tests {
         });
         let mut clerk = KvClerk::new(&[add_server_and_connect(&net, 0, service)]);
         let put =
-            clerk.submit_any_size(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
+            clerk.submit(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
         timeout(20 * ANSWER_TIMEOUT, put).await.expect("the timeout is long enough");
         let received = received.lock().expect("not poisoned").clone();
-        assert_eq!(received, [(clerk.identity.id, 1); 2]);
+        assert_eq!(received, [(clerk.identity.request(()).client, 1); 2]);
     }
 
     /// The Redis front end puts a deadline around each command, and then reuses the clerk.
@@ -252,7 +329,7 @@ mod tests {
         let (mut clerk, mut answered) = (KvClerk::new(&ends), Vec::new());
         clerk.group.leader = 1;
         for _ in 0..4 {
-            let get = clerk.submit_any_size(Command::Get { key: "k".into() });
+            let get = clerk.submit(Command::Get { key: "k".into() });
             answered.push(timeout(ANSWER_TIMEOUT / 2, get).await.is_ok());
         }
         assert_eq!(answered, [false, false, false, true]);
@@ -269,7 +346,7 @@ mod tests {
         let put =
             Command::Put { key: "über".into(), value: "v".repeat(LARGE_DATA_THRESHOLD_BYTES) };
         let request = Identity::new().request(put);
-        let probe = request.probe().expect("it is large");
+        let probe = probe(&request).expect("it is large");
         assert_eq!(probe.command, Command::Get { key: "ü".into() });
         assert_ne!(probe.client, request.client);
     }

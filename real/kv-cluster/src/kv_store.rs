@@ -2,30 +2,33 @@
 
 use std::{io, slice, sync::Arc, time::Duration};
 
-use labrpc::{End, Server, tcp::Wire};
-use raft::{Persister, Raft, ServerId, Term};
+use labrpc::{End, tcp::Wire};
+use raft::{ServerId, Term};
+use raft_durable::DurableRaft;
 use redis_front_end::{Batch, ClientOptions, Dispatcher, Group, SLOTS, ShutdownLock, Store};
 
-use super::{
+use server_process::{
+    DEFAULT_WRITE_TIMEOUT_MS,
     founding::{FoundedPart, TIME_TO_FIND_GROUP},
-    settings::DEFAULT_WRITE_TIMEOUT_MS,
     status::{Members, StatusReporter},
 };
-use crate::{KvClerk, kv::Command};
+
+use crate::{Command, KvClerk, KvServer};
 
 /// The [`Store`] of one server of Lab 3.
 pub struct KvStore {
-    raft: Raft,
+    raft: DurableRaft,
     local: End,
     group: Vec<End>,
     members: Members,
 }
 
 impl KvStore {
-    /// Creates the store. `services` are the RPC services of this server, and `group` holds an
-    /// endpoint for each server of its group, in the order of Raft's peers.
-    pub fn new(raft: Raft, services: &Arc<Server>, group: Vec<End>) -> KvStore {
-        let (local, me) = (End::local(services.clone()), raft.server_id());
+    /// Creates the store of `server`. `group` holds an endpoint for each server of its group, in the
+    /// order of Raft's peers.
+    pub fn new(server: &KvServer, group: Vec<End>) -> KvStore {
+        let raft = server.raft().clone();
+        let (local, me) = (End::local(Arc::new(server.services())), raft.server_id());
         let verified = |(server, end): (ServerId, &End)| {
             if server == me {
                 return local.clone();
@@ -52,7 +55,7 @@ impl Store for KvStore {
     }
 
     async fn submit(clerk: &mut KvClerk, batch: Batch) -> String {
-        clerk.submit_any_size(Command::Steps(batch.into())).await
+        clerk.submit(Command::Steps(batch.into())).await
     }
 
     async fn submit_in_turn(
@@ -93,17 +96,17 @@ impl<S: Store> Clone for KvFrontEnd<S> {
 }
 
 impl KvFrontEnd {
-    /// Creates the front end of a server of Lab 3. `persister` is this server's storage.
-    pub fn new(store: KvStore, persister: Persister) -> KvFrontEnd {
+    /// Creates the front end of a server of Lab 3.
+    pub fn new(store: KvStore) -> KvFrontEnd {
         let raft = store.raft.clone();
-        KvFrontEnd::with_store(store, raft, persister)
+        KvFrontEnd::with_store(store, raft)
     }
 }
 
 impl<S: Store> KvFrontEnd<S> {
-    /// Creates the front end of any store. `raft` and `persister` are those of the store's server.
-    pub fn with_store(store: S, raft: Raft, persister: Persister) -> Self {
-        let reporter = StatusReporter { name: String::new(), raft, persister, redis: None };
+    /// Creates the front end of any store. `raft` is that of the store's server.
+    pub fn with_store(store: S, raft: DurableRaft) -> Self {
+        let reporter = StatusReporter::unnamed(raft);
         let client_options = ClientOptions {
             redirect: false,
             write_timeout: Duration::from_millis(DEFAULT_WRITE_TIMEOUT_MS),
@@ -134,7 +137,7 @@ mod tests {
     use std::time::Duration;
 
     use labrpc::{Latency, Network};
-    use raft::apply_channel;
+    use raft::Persister;
 
     use super::*;
 
@@ -146,8 +149,9 @@ mod tests {
         for (servers, leads) in [(1, true), (3, false)] {
             let net = Network::new(1, Latency::None);
             let peers = (0..servers).map(|id: usize| net.make_end(id).client()).collect();
-            let raft = Raft::make(peers, 0, Persister::new(), apply_channel().0);
-            let store = KvStore::new(raft.clone(), &Arc::default(), Vec::new());
+            let server = KvServer::on_storage(peers, 0, Persister::new(), None);
+            let store = KvStore::new(&server, Vec::new());
+ let raft = server.raft();
             tokio::time::sleep(Duration::from_secs(5)).await;
             assert_eq!(store.leader_term(0), leads.then(|| raft.get_state().0), "one of {servers}");
             raft.kill();

@@ -1,45 +1,18 @@
-//! Runs Lab 4 as real processes. This module needs the feature `servers`, and is not part of the
-//! lab.
-//!
-//! This file maps Redis slots to shards, and addresses to endpoints. `chunks` moves large shards,
-//! `controller` checks the controller's replies, `registration` registers a group with the
-//! controller, `routing` keeps calls inside this cluster, `transfers` lets an operator inspect and
-//! complete shard transfers, `limit` keeps a group within its size limit, and `leftovers` deletes
-//! the copies of shards that no group will fetch.
+//! Connects the service of Lab 4 to the Redis front end, and maps Redis slots to shards.
 
-mod chunks;
-mod controller;
-mod leftovers;
-mod limit;
-mod registration;
-mod routing;
-mod transfers;
+use std::ops::RangeInclusive;
 
-use std::{
-    collections::HashMap,
-    ops::RangeInclusive,
-    sync::{Arc, Mutex, PoisonError},
-};
-
-use kvraft::{
-    KvClerk,
-    kv::Command,
-    real_server::{Steps, founding::FoundedPart, one_group::OneGroup, status::Members},
-};
-use labrpc::{End, tcp::Party};
+use labrpc::End;
 use raft::Term;
-use redis_front_end::{Batch, Group, SLOTS, Store, slot};
+use redis_front_end::{Batch, Group, SLOTS, Store};
+use server_process::{founding::FoundedPart, one_group::OneGroup, status::Members};
 use shardctrler::{Config, ConfigNum, N_SHARDS};
+use shardkv::key2shard;
 
-pub use chunks::{
-    Chunk, ChunkedTransport, ShardPieceEnd, ShardPieceService, ShardPieceServiceClient, next_piece,
+use crate::{
+    Command, ShardClerk,
+    group::{Directory, GroupServer, Router, controller},
 };
-pub use leftovers::delete_leftover_shards;
-pub use registration::Registration;
-pub use routing::Router;
-pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClient, Transfers};
-
-use crate::{Clerk, MakeEnd, ShardKvServer, key2shard};
 
 /// The number of Redis slots in each shard. The last shard has a few less.
 const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
@@ -73,107 +46,9 @@ fn slots_of_shard(shard: usize) -> RangeInclusive<u16> {
     first..=(first + SLOTS_PER_SHARD).min(SLOTS) - 1
 }
 
-/// A clerk of Lab 3 or Lab 4. It takes keys in the same form as a Redis client, without the digit
-/// that Lab 4 puts in front of a stored key.
-pub enum AnyClerk {
-    /// A clerk of Lab 3's single group.
-    Lab3(KvClerk),
-    /// A clerk of Lab 4, which finds the groups through the controller.
-    Lab4(Box<Clerk>),
-}
-
-impl AnyClerk {
-    /// Executes a command exactly once. Retries forever.
-    ///
-    /// # Cancel safety
-    /// The same as for [`Clerk::submit`].
-    pub async fn submit(&mut self, mut command: Command) -> String {
-        match self {
-            AnyClerk::Lab3(clerk) => clerk.submit_any_size(command).await,
-            AnyClerk::Lab4(clerk) => {
-                if let Command::Get { key }
-                | Command::Put { key, .. }
-                | Command::Append { key, .. } = &mut command
-                {
-                    *key = stored_key(key, slot(key));
-                }
-                clerk.submit(command).await
-            }
-        }
-    }
-
-    /// Sets a value exactly once. Unlike [`Command::Put`], this does not wait if the store is full.
-    ///
-    /// # Errors
-    /// Returns the server's message if the store is full. The value is then unchanged.
-    ///
-    /// # Cancel safety
-    /// The same as for [`Clerk::submit`].
-    pub async fn put(&mut self, key: String, value: String) -> Result<(), String> {
-        self.write(Steps::put(self.stored_key(key), value)).await
-    }
-
-    /// Appends to a value exactly once. Unlike [`Command::Append`], this enforces the size limit of
-    /// a value, and does not wait if the store is full.
-    ///
-    /// # Errors
-    /// Returns the server's message if the value would become too large or the store is full. The
-    /// value is then unchanged.
-    ///
-    /// # Cancel safety
-    /// The same as for [`Clerk::submit`].
-    pub async fn append(&mut self, key: String, value: String) -> Result<(), String> {
-        self.write(Steps::append(self.stored_key(key), value)).await
-    }
-
-    fn stored_key(&self, key: String) -> String {
-        match self {
-            AnyClerk::Lab3(_) => key,
-            AnyClerk::Lab4(_) => stored_key(&key, slot(&key)),
-        }
-    }
-
-    async fn write(&mut self, steps: Steps) -> Result<(), String> {
-        let output = self.submit(Command::Steps(steps)).await;
-        Steps::refusal(&output).map_or(Ok(()), Err)
-    }
-}
-
-/// A cache of TCP endpoints, with one endpoint per address.
-#[derive(Clone)]
-pub struct Directory {
-    connect: MakeEnd,
-    ends: Arc<Mutex<HashMap<String, End>>>,
-}
-
-impl Directory {
-    /// Creates an empty cache, whose endpoints connect as `party`.
-    pub fn new(party: Party) -> Self {
-        Directory::with(Arc::new(move |address| party.end(address)))
-    }
-
-    /// Creates an empty cache of the endpoints that `connect` creates.
-    pub fn with(connect: MakeEnd) -> Self {
-        Directory { connect, ends: Arc::default() }
-    }
-
-    /// Returns the endpoint for `address`. In a real cluster, configurations name servers by their
-    /// addresses.
-    pub fn end(&self, address: &str) -> End {
-        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
-        ends.entry(address.to_owned()).or_insert_with(|| (self.connect)(address)).clone()
-    }
-
-    /// Returns the lab's `make_end` function, backed by this cache.
-    pub fn make_end(&self) -> MakeEnd {
-        let directory = self.clone();
-        Arc::new(move |address| directory.end(address))
-    }
-}
-
 /// The [`Store`] of one server of Lab 4, through which it serves Redis clients.
 pub struct ShardStore {
-    server: ShardKvServer,
+    server: GroupServer,
     directory: Directory,
     controller: Vec<End>,
     /// A clerk of the controller, and the newest configuration that it has fetched.
@@ -186,7 +61,7 @@ pub struct ShardStore {
 impl ShardStore {
     /// Creates the store. It asks `controller` which group owns a key, and reaches that group
     /// through `directory`.
-    pub fn new(server: ShardKvServer, directory: Directory, controller: Vec<End>) -> Self {
+    pub fn new(server: GroupServer, directory: Directory, controller: Vec<End>) -> Self {
         let controller: Vec<End> = controller.iter().map(controller::checked_controller).collect();
         let newest = (shardctrler::Clerk::new(&controller), Config::default()).into();
         ShardStore {
@@ -224,21 +99,21 @@ impl ShardStore {
 
     /// Returns the latest configuration that this server has applied.
     fn config(&self) -> Config {
-        self.server.rsm().inspect(|group| group.config().clone())
+        self.server.inspect(|group| group.config().clone())
     }
 }
 
 impl Store for ShardStore {
-    type Clerk = Clerk;
+    type Clerk = ShardClerk;
 
     const TRIES_LOCAL_FIRST: bool = false;
     const IS_SHARDED: bool = true;
 
-    fn clerk(&self) -> Clerk {
-        Clerk::new(&self.controller, self.directory.make_end())
+    fn clerk(&self) -> ShardClerk {
+        ShardClerk::for_store(&self.controller, self.directory.make_end())
     }
 
-    async fn submit(clerk: &mut Clerk, batch: Batch) -> String {
+    async fn submit(clerk: &mut ShardClerk, batch: Batch) -> String {
         clerk.submit(Command::Steps(batch.into())).await
     }
 
@@ -254,8 +129,8 @@ impl Store for ShardStore {
 
     /// Returns, for each shard, the prefix of its stored keys if this group owns it.
     fn shard_key_prefixes(&self) -> Vec<Option<String>> {
-        let shards = self.config().shards;
-        let is_ours = |shard: usize| shards[shard] == self.server.shared.gid;
+        let (shards, gid) = self.server.inspect(|group| (group.config().shards, group.gid()));
+        let is_ours = |shard: usize| shards[shard] == gid;
         (0..N_SHARDS)
             .map(|shard| is_ours(shard).then(|| key_prefix_for_shard(shard).to_string()))
             .collect()
@@ -268,15 +143,15 @@ impl Store for ShardStore {
     fn leader_term(&self, slot: u16) -> Option<Term> {
         let (term, is_leader) = self.server.raft().get_state();
         let is_ours = || {
-            self.server.rsm().inspect(|group| {
-                group.config().shards[shard_of_slot(slot)] == self.server.shared.gid
+            self.server.inspect(|group| {
+                group.config().shards[shard_of_slot(slot)] == group.gid()
             })
         };
         (is_leader && is_ours()).then_some(term)
     }
 
     async fn refusal(&self, shard: usize) -> Option<String> {
-        let (num, gid, addresses) = self.server.rsm().inspect(|group| {
+        let (num, gid, addresses) = self.server.inspect(|group| {
             let config = group.config();
             (config.num, config.shards[shard], config.servers_of(shard).map(<[_]>::to_vec))
         });
@@ -308,13 +183,11 @@ impl Store for ShardStore {
 
 #[cfg(test)]
 mod tests {
-    use labrpc::{Latency, Network};
+    use labrpc::{Latency, Network, tcp::Party};
     use raft::Persister;
 
-    use super::{
-        transfers::tests::{OTHER, OWN, reconfigure},
-        *,
-    };
+    use super::*;
+    use crate::group::transfers::tests::{OTHER, OWN, leader, reconfigure};
 
     #[test]
     fn every_slot_belongs_to_exactly_one_shard() {
@@ -347,7 +220,7 @@ mod tests {
     /// A leader must stop claiming a slot once its shard has moved, so that clients are redirected.
     #[tokio::test(start_paused = true)]
     async fn a_leader_reports_ownership_of_only_the_redis_slots_of_its_group() {
-        let group = transfers::tests::leader().await;
+        let group = leader().await;
         let directory = Directory::new(Party::new("lab", "test").expect("the names are valid"));
         let store = ShardStore::new(group.server().clone(), directory, Vec::new());
         for (num, gid, keeps) in [(1, OWN, true), (2, OTHER, false)] {

@@ -281,7 +281,8 @@ fn scan_one_page(values: &Values, first: u16) -> Frame {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Kv, StateMachine, kv::Command};
+    use kvraft::StateMachine;
+    use crate::{Command, Kv};
 
     fn execute_single_step(values: &mut Values, step: Step) -> Frame {
         let text = Steps { place: String::new(), steps: vec![step] }.execute(values);

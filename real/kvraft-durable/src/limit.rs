@@ -10,20 +10,15 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use labgob::ENCODED_BYTES_MAX;
-use raft::{Index, Persister, Raft, Term};
+use kvraft::{NotLeader, rsm::StartedCommand};
+use raft::{Index, Persister, Term};
+use raft_durable::DurableRaft;
 
-use super::replies::SHORT_REPLY_BYTES_MAX;
-use crate::{
-    kv::{Command, Kv},
-    machine::StateMachine,
-    real_server::Steps,
-    rsm::{NotLeader, Rsm, Shared, StartedCommand},
-    session::{ExactlyOnce, Request},
-};
+use crate::{DurableMachine, DurableRsm};
 
 /// The most that data and sessions may take in a snapshot, which must fit into one message. The
 /// rest is for configurations and for the long replies that even a full store keeps.
@@ -33,8 +28,6 @@ const SNAPSHOT_BYTES_MAX: usize = ENCODED_BYTES_MAX - (4 << 20);
 const ADMITTED_BYTES_MAX: usize = ENCODED_BYTES_MAX - (32 << 20);
 /// How far arriving shards may exceed the limit. No client can use a shard until it has arrived.
 const TRANSFER_ALLOWANCE_BYTES: usize = 64 << 20;
-/// The most that a session takes in a snapshot, without the text of its reply.
-const SESSION_OVERHEAD_BYTES: usize = 20;
 
 /// The most bytes that a command can add to a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,70 +38,9 @@ pub enum Growth {
     Transfer(usize),
 }
 
-/// A state machine whose size limit can be [enforced](Rsm::enforce_store_limit). It must also
-/// implement [`StateMachine::bytes`] and [`StateMachine::copy`].
-pub trait LimitedStore: StateMachine {
-    /// Returns how much a command can add to [`StateMachine::bytes`].
-    fn growth(command: &Self::Command) -> Growth;
-
-    /// Returns the command to log in place of one that does not fit. Returns `None` if the sender
-    /// would not understand a refusal, in which case it retries until there is room.
-    fn refusal(command: Self::Command) -> Option<Self::Command>;
-
-    /// Returns an upper bound for the size of the sessions in a snapshot, without long replies.
-    fn session_bytes(&self) -> usize;
-}
-
-impl LimitedStore for ExactlyOnce<Kv> {
-    fn growth(request: &Request<Command>) -> Growth {
-        Growth::Client(match &request.command {
-            Command::Get { .. } => 0,
-            Command::Put { key, value } | Command::Append { key, value } => {
-                key.len() + value.len() + crate::values::PAIR_OVERHEAD_BYTES
-            }
-            Command::Steps(steps) => steps.stored_bytes_max(),
-        })
-    }
-
-    /// The lab's clerk takes any reply to a Put or an Append for a success, so those have no refusal.
-    fn refusal(request: Request<Command>) -> Option<Request<Command>> {
-        let Command::Steps(steps) = &request.command else { return None };
-        Some(Request { command: Command::Steps(Steps::refused(&steps.place)), ..request })
-    }
-
-    fn session_bytes(&self) -> usize {
-        let replies = self.sessions.last.values().filter_map(|(_, reply)| reply.as_ref());
-        let reply_bytes: usize = replies.map(|reply| reply.len().min(SHORT_REPLY_BYTES_MAX)).sum();
-        self.sessions.len() * SESSION_OVERHEAD_BYTES + reply_bytes
-    }
-}
-
-impl<S: LimitedStore> Rsm<S> {
-    /// Makes this server, whenever it leads, refuse the commands that would exceed the limit of its
-    /// storage, and admit all others. Does nothing unless the storage is on disk or replaceable.
-    pub fn enforce_store_limit(&self) {
-        let Some(durable) = &self.shared.durable else { return };
-        durable.limit.methods.get_or_init(|| LimitedStoreMethods {
-            growth: S::growth,
-            refusal: S::refusal,
-            session_bytes: S::session_bytes,
-        });
-        durable.persister.leave_limit_to_service();
-    }
-}
-
-/// The methods of [`LimitedStore`], for the backend, which also runs other state machines.
-struct LimitedStoreMethods<S: StateMachine> {
-    growth: fn(&S::Command) -> Growth,
-    refusal: fn(S::Command) -> Option<S::Command>,
-    session_bytes: fn(&S) -> usize,
-}
-
 /// Decides which commands one server admits to its log.
-pub(super) struct StoreLimit<S: StateMachine> {
+pub(crate) struct StoreLimit {
     persister: Persister,
-    /// Unset if the limit is not enforced here.
-    methods: OnceLock<LimitedStoreMethods<S>>,
     /// Lock this before Raft and the storage, and never before the state machine.
     usage: Mutex<UnreportedUsage>,
 }
@@ -137,48 +69,50 @@ enum Room {
     Full,
 }
 
-impl<S: StateMachine> StoreLimit<S> {
-    pub(super) fn new(persister: Persister) -> Self {
-        StoreLimit { persister, methods: OnceLock::new(), usage: Mutex::default() }
+impl<S: DurableMachine> DurableRsm<S> {
+    /// Appends a command to the log, or a refusal if the command does not fit. If it cannot be
+    /// refused, or may fit soon, returns the error that makes its sender try again.
+    pub(crate) fn admit(
+        &self,
+        command: S::Command,
+    ) -> Result<StartedCommand<S::Output>, NotLeader> {
+        let store = &self.shared.limit;
+ let Some(limit) = store.persister.bytes_max().filter(|_| S::ENFORCES_LIMIT) else {
+            return self.start(command);
+        };
+        let (bytes, limit) = match S::growth(&command) {
+            Growth::Client(0) => return self.start(command),
+            Growth::Client(bytes) => (bytes, limit),
+            Growth::Transfer(bytes) => (bytes, limit + TRANSFER_ALLOWANCE_BYTES),
+        };
+        match store.reserve(self.raft(), bytes, limit) {
+            Room::Reserved => {
+                let started = self.start(command);
+                let index = started.as_ref().ok().map(|((index, _), _)| *index);
+                store.lock_usage().assign_reservation(bytes, index);
+                started
+            }
+            // A duplicate adds nothing, and its sender must learn that it was executed.
+            _ if self.inspect(|machine| machine.stored_output(&command)).is_some() => {
+                self.start(command)
+            }
+            Room::Unknown => Err(NotLeader),
+            Room::Full => self.start(S::refusal(command).ok_or(NotLeader)?),
+        }
+    }
+}
+
+impl StoreLimit {
+    pub(crate) fn new(persister: Persister) -> Self {
+        StoreLimit { persister, usage: Mutex::default() }
     }
 
     fn lock_usage(&self) -> MutexGuard<'_, UnreportedUsage> {
         self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Like [`Shared::start`], but appends a refusal if the command does not fit. If it cannot be
-    /// refused, or may fit soon, returns the error that makes its sender try again.
-    pub(super) fn start(
-        &self,
-        server: &Shared<S>,
-        command: S::Command,
-    ) -> Result<StartedCommand<S::Output>, NotLeader> {
-        let (Some(methods), Some(limit)) = (self.methods.get(), self.persister.bytes_max()) else {
-            return server.start(command);
-        };
-        let (bytes, limit) = match (methods.growth)(&command) {
-            Growth::Client(0) => return server.start(command),
-            Growth::Client(bytes) => (bytes, limit),
-            Growth::Transfer(bytes) => (bytes, limit + TRANSFER_ALLOWANCE_BYTES),
-        };
-        match self.reserve(&server.raft, bytes, limit) {
-            Room::Reserved => {
-                let started = server.start(command);
-                let index = started.as_ref().ok().map(|((index, _), _)| *index);
-                self.lock_usage().assign_reservation(bytes, index);
-                started
-            }
-            // A duplicate adds nothing, and its sender must learn that it was executed.
-            _ if server.lock_replica().machine().stored_output(&command).is_some() => {
-                server.start(command)
-            }
-            Room::Unknown => Err(NotLeader),
-            Room::Full => server.start((methods.refusal)(command).ok_or(NotLeader)?),
-        }
-    }
-
     /// Reserves `bytes` if they fit within `limit`, whatever the unapplied entries do.
-    fn reserve(&self, raft: &Raft, bytes: usize, limit: usize) -> Room {
+    fn reserve(&self, raft: &DurableRaft, bytes: usize, limit: usize) -> Room {
         let mut usage = self.lock_usage();
         let (term, log) = raft.term_and_log_indices();
         if usage.term != term {
@@ -200,17 +134,17 @@ impl<S: StateMachine> StoreLimit<S> {
     }
 
     /// Records that the size which the state machine reports includes the entries up to `index`.
-    pub(super) fn record_applied(&self, index: Index) {
+    pub(crate) fn record_applied(&self, index: Index) {
         let mut usage = self.lock_usage();
         usage.applied = index;
         usage.release_up_to(index);
     }
 
     /// Measures the sessions of `machine`, and returns the limit that they leave for its data.
-    pub(super) fn measure_sessions(&self, machine: &S) -> Option<usize> {
+    pub(crate) fn measure_sessions<S: DurableMachine>(&self, machine: &S) -> Option<usize> {
         let limit = self.persister.bytes_max()?;
-        let Some(methods) = self.methods.get() else { return Some(limit) };
-        let session_bytes = (methods.session_bytes)(machine);
+        if !S::ENFORCES_LIMIT { return Some(limit); }
+        let session_bytes = machine.session_bytes();
         let mut usage = self.lock_usage();
         usage.session_bytes = session_bytes;
         Some(usage.limit_for_data(limit))
@@ -218,9 +152,9 @@ impl<S: StateMachine> StoreLimit<S> {
 
     /// Returns whether `machine`, whose sessions have just been measured, is too large for a
     /// snapshot. Such a store keeps its log until enough keys have been deleted.
-    pub(super) fn exceeds_snapshot(&self, machine: &S) -> bool {
+    pub(crate) fn exceeds_snapshot<S: DurableMachine>(&self, machine: &S) -> bool {
         let bytes = machine.bytes().unwrap_or_default() + self.lock_usage().session_bytes;
-        self.methods.get().is_some() && bytes > SNAPSHOT_BYTES_MAX
+        S::ENFORCES_LIMIT && bytes > SNAPSHOT_BYTES_MAX
     }
 }
 
@@ -244,175 +178,6 @@ impl UnreportedUsage {
             && *entry.key() <= last
         {
             self.reserved_bytes -= entry.remove();
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use futures::future::join_all;
-    use labgob::{DecodeError, Decoder};
-    use labrpc::{Latency, Network};
-    use tempfile::TempDir;
-    use tokio::time::sleep;
-
-    use super::*;
-
-    const LIMIT: usize = 10_000;
-
-    fn open(folder: &TempDir, limit: usize) -> Persister {
-        Persister::open(folder.path(), "me").expect("the folder is free").limited(limit)
-    }
-
-    /// Starts a group of one server that enforces its limit, and waits until it leads.
-    async fn start_leader<S: LimitedStore>(
-        persister: &Persister,
-        log_bytes_max: Option<usize>,
-        machine: S,
-    ) -> Rsm<S> {
-        let end = Network::new(1, Latency::None).make_end("me").client();
-        let server = Rsm::make(vec![end], 0, persister.clone(), log_bytes_max, machine);
-        server.enforce_store_limit();
-        let mut state = server.raft().watch_state();
-        state.wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
-        server
-    }
-
-    fn set(client: u64, bytes: usize) -> Request<Command> {
-        let command = Command::Steps(Steps::put(client.to_string(), "v".repeat(bytes)));
-        Request { client, serial: 1, command }
-    }
-
-    /// Submits a request like a clerk, and returns the message with which it is refused, if any.
-    async fn refusal_of(
-        server: &Rsm<ExactlyOnce<Kv>>,
-        request: Request<Command>,
-    ) -> Option<String> {
-        loop {
-            if let Ok(Some(output)) = server.submit(request.clone()).await {
-                return Steps::refusal(&output);
-            }
-            sleep(Duration::from_millis(20)).await;
-        }
-    }
-
-    #[tokio::test]
-    async fn concurrent_writes_fill_the_store_but_do_not_exceed_its_limit() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let persister = open(&folder, LIMIT);
-        let server = start_leader(&persister, None, ExactlyOnce::new(Kv::default())).await;
-        let results = join_all((0..30).map(|client| refusal_of(&server, set(client, 1000)))).await;
-        let refusals: Vec<_> = results.into_iter().flatten().collect();
-        assert!(refusals.iter().all(|message| message.starts_with("OOM ")), "{refusals:?}");
-        let keys = server.inspect(|kv| kv.machine().values.len());
-        assert_eq!((keys, refusals.len()), (9, 21));
-    }
-
-    #[tokio::test]
-    async fn every_attempt_at_a_request_has_the_same_outcome() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let persister = open(&folder, LIMIT);
-        let server = start_leader(&persister, None, ExactlyOnce::new(Kv::default())).await;
-        let put = |client, value| Request {
-            client,
-            serial: 1,
-            command: Command::Put { key: "k".into(), value },
-        };
-        for _ in 0..2 {
-            assert_eq!(refusal_of(&server, set(1, 4000)).await, None);
-            assert!(server.submit(put(2, "v".repeat(4000))).await.is_ok());
-            assert!(refusal_of(&server, set(3, 4000)).await.is_some());
-            assert_eq!(server.submit(put(4, "v".repeat(4000))).await, Err(NotLeader));
-        }
-        assert!(server.submit(put(5, String::new())).await.is_ok());
-        assert!(refusal_of(&server, set(3, 4000)).await.is_some(), "it was refused before");
-        assert!(server.submit(put(4, "v".repeat(4000))).await.is_ok(), "there is room now");
-    }
-
-    /// The restarted server leads before it has replayed its log, so its store looks empty.
-    #[tokio::test]
-    async fn a_new_leader_counts_the_entries_that_it_has_not_applied() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let persister = open(&folder, LIMIT);
-        let server = start_leader(&persister, None, ExactlyOnce::new(Kv::default())).await;
-        assert_eq!(refusal_of(&server, set(1, 4000)).await, None);
-        server.kill();
-        persister.close().await;
-        let server =
-            start_leader(&open(&folder, LIMIT), None, ExactlyOnce::new(Kv::default())).await;
-        assert!(refusal_of(&server, set(2, 7000)).await.is_some());
-    }
-
-    /// A store that consists only of its sizes. A command adds to the size of the data, and a
-    /// snapshot panics where that of a real store would.
-    #[derive(Clone)]
-    struct Sizes {
-        data: usize,
-        sessions: usize,
-    }
-
-    impl StateMachine for Sizes {
-        const HAS_FROZEN_FORMAT: bool = true;
-        type Command = i64;
-        type Output = usize;
-
-        fn apply(&mut self, bytes: i64) -> usize {
-            self.data = self.data.saturating_add_signed(bytes as isize);
-            self.data
-        }
-
-        fn snapshot(&self, out: &mut Vec<u8>) {
-            assert!(self.data + self.sessions <= ENCODED_BYTES_MAX, "the snapshot is too large");
-            out.push(0);
-        }
-
-        fn restore(&mut self, _: &mut Decoder<'_>) -> Result<(), DecodeError> {
-            unreachable!("the server is never restarted")
-        }
-
-        fn copy(&self) -> Option<Self> {
-            Some(self.clone())
-        }
-
-        fn bytes(&self) -> Option<usize> {
-            Some(self.data)
-        }
-    }
-
-    impl LimitedStore for Sizes {
-        fn growth(bytes: &i64) -> Growth {
-            Growth::Client((*bytes).try_into().unwrap_or(0))
-        }
-
-        fn refusal(_: i64) -> Option<i64> {
-            Some(0)
-        }
-
-        fn session_bytes(&self) -> usize {
-            self.sessions
-        }
-    }
-
-    #[tokio::test]
-    async fn a_store_that_exceeds_a_snapshot_accepts_only_deletions_and_recovers() {
-        let (limit, half) = (ENCODED_BYTES_MAX - (64 << 20), ENCODED_BYTES_MAX / 2);
-        for (data, sessions) in [(ENCODED_BYTES_MAX + LIMIT, 0), (half + LIMIT, half)] {
-            let folder = tempfile::tempdir().expect("a folder");
-            let persister = open(&folder, limit);
-            let server = start_leader(&persister, Some(1000), Sizes { data, sessions }).await;
-            for deleted in 1..=100 {
-                assert_eq!(server.submit(-1).await, Ok(data - deleted));
-            }
-            assert_eq!(server.submit(1).await, Ok(data - 100), "the write must be refused");
-            assert_eq!(persister.snapshot_size(), 0);
-            assert_eq!(server.submit(-(data as i64)).await, Ok(0));
-            let mut added = 0;
-            while persister.snapshot_size() == 0 {
-                added += 1;
-                assert_eq!(server.submit(1).await, Ok(added));
-            }
         }
     }
 }

@@ -9,13 +9,10 @@ use std::{cmp::Reverse, collections::HashMap};
 
 use redis_front_end::Frame;
 
-use crate::{
-    machine::StateMachine,
-    session::{ClientId, Serial},
-};
+use crate::{Call, DurableMachine};
 
 /// Replies of up to this size are kept, because the error would not be much shorter.
-pub(super) const SHORT_REPLY_BYTES_MAX: usize = 80;
+pub(crate) const SHORT_REPLY_BYTES_MAX: usize = 80;
 /// Long replies may take the store's limit divided by this number, if the data leaves that room.
 const LIMIT_DIVISOR: usize = 16;
 /// The room for long replies even in a full store, so that a clerk can retry a recent write.
@@ -25,22 +22,22 @@ const SWEEP_INTERVAL_ENTRIES_MIN: usize = 256;
 
 /// Sweeps the session table from time to time, and remembers the age of its long replies.
 #[derive(Clone, Default)]
-pub(super) struct ReplySweeper {
+pub(crate) struct ReplySweeper {
     /// For each long reply, the number of the sweep that first saw it.
-    first_seen: HashMap<(ClientId, Serial), u64>,
+    first_seen: HashMap<Call, u64>,
     sweeps: u64,
     entries_until_due: usize,
 }
 
 impl ReplySweeper {
     /// Counts an applied entry, and returns whether a sweep is due.
-    pub(super) fn count_entry(&mut self) -> bool {
+    pub(crate) fn count_entry(&mut self) -> bool {
         self.entries_until_due = self.entries_until_due.saturating_sub(1);
         self.entries_until_due == 0
     }
 
     /// Keeps the newest long replies that fit into a store of `bytes_max`, and discards the rest.
-    pub(super) fn sweep(&mut self, machine: &mut impl StateMachine, bytes_max: Option<usize>) {
+    pub(crate) fn sweep(&mut self, machine: &mut impl DurableMachine, bytes_max: Option<usize>) {
         let Some(limit) = bytes_max else { return };
         let free = limit.saturating_sub(machine.bytes().unwrap_or_default());
         let mut budget = free.min(limit / LIMIT_DIVISOR).max(BUDGET_BYTES_MIN);

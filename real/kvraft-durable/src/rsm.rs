@@ -1,35 +1,41 @@
-//! The backend of a server that stores its state on disk. Unlike in the labs, that state may be
-//! large, and a single command may take seconds. This backend therefore differs in five ways:
+//! The lab's replicated state machine with another apply loop. Unlike in the labs, the state may be
+//! large, and a single command may take seconds. This server therefore differs in six ways:
 //!
 //! * A retry of a pending or large command uses the first attempt's log entry, and adds no other.
 //! * Snapshots are encoded from a copy of the state machine, on another thread.
 //! * The leader's snapshots are decoded into a copy too, so the state machine is not locked.
 //! * Old replies are discarded if they take too much space.
 //! * A write that would exceed the size limit of the store is refused.
-
-pub(super) mod limit;
-mod replies;
-#[cfg(test)]
-mod tests;
+//! * A leader can answer a read without a log entry.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    mem,
     ops::Range,
+    panic::resume_unwind,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
-use raft::{ApplyMsg, ApplyReceiver, Index, Persister, Term};
-use redis_front_end::{block_if_large, limits::LARGE_DATA_THRESHOLD_BYTES};
-use tokio::{sync::oneshot, task::JoinHandle};
+use futures::FutureExt;
+use kvraft::{
+    NotLeader, Rsm, StateMachine,
+    rsm::StartedCommand,
+    type_checks::{WriteSnapshot, restore_on_trial, restore_or_panic},
+};
+use labgob::{DecodeError, Decoder, Tag, VariantDigest};
+use raft::{ApplyMsg, ApplyReceiver, Index, Persister, RaftEnd, ServerId, apply_channel};
+use raft_durable::DurableRaft;
+use redis_front_end::block_if_large;
+use tokio::{
+    sync::watch,
+    task::{JoinError, JoinHandle},
+};
 
-use self::{limit::StoreLimit, replies::ReplySweeper};
 use crate::{
-    machine::StateMachine,
-    replica::Replica,
-    rsm::{NotLeader, Shared},
-    session::{ClientId, Serial},
-    waiting::{AnswerReceiver, WaitingCallers},
+    DurableMachine,
+    limit::StoreLimit,
+    pending::{FirstAttempt, PendingCalls},
+    replies::ReplySweeper,
 };
 
 /// The range for the fraction of the log's size limit at which a snapshot is due. The fraction is
@@ -37,239 +43,356 @@ use crate::{
 /// same time.
 const SNAPSHOT_THRESHOLD_RANGE: Range<f64> = 0.5..0.75;
 
-/// The backend of a server whose storage is on disk, or may be replaced.
-pub(crate) struct DurableBackend<S: StateMachine> {
-    persister: Persister,
-    pending_calls: Mutex<PendingCalls>,
-    limit: StoreLimit<S>,
+/// One server of a replicated state machine on a disk. Clones are handles to the same server.
+pub struct DurableRsm<S: DurableMachine> {
+    lab: Rsm<Measured<S>>,
+    pub(crate) shared: Arc<Shared<S>>,
 }
 
-impl<S: StateMachine> DurableBackend<S> {
-    /// Returns the backend for `persister`, or `None` if that is the storage of the labs.
-    pub(crate) fn for_storage(persister: Persister) -> Option<Self> {
-        (persister.is_on_disk() || persister.is_replaceable()).then(|| DurableBackend {
-            limit: StoreLimit::new(persister.clone()),
-            persister,
-            pending_calls: Mutex::default(),
-        })
+impl<S: DurableMachine> Clone for DurableRsm<S> {
+    fn clone(&self) -> Self {
+        DurableRsm { lab: self.lab.clone(), shared: self.shared.clone() }
+    }
+}
+
+/// The state that the handles and the apply loop of one server share.
+pub(crate) struct Shared<S: DurableMachine> {
+    raft: DurableRaft,
+    pending_calls: Mutex<PendingCalls<S::Output>>,
+    pub(crate) limit: StoreLimit,
+    /// The index of the last applied entry, for reads that bypass the log.
+    pub(crate) applied_index: watch::Sender<Index>,
+}
+
+impl<S: DurableMachine> DurableRsm<S> {
+    /// Like [`Rsm::make`], for any storage. The caller must serve [`DurableRaft::add_services`].
+    ///
+    /// # Panics
+    /// Panics if the snapshot cannot be decoded. On a disk, also panics if the type of the commands
+    /// has changed so that the log could be misread. There, the first snapshot is restored on trial
+    /// before it replaces the log.
+    pub fn on_storage(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        log_bytes_max: Option<usize>,
+        machine: S,
+    ) -> Self {
+        let write = |machine: &mut S, out: &mut Vec<u8>| machine.snapshot(out);
+        Self::with_snapshot_writer(peers, me, persister, log_bytes_max, machine, write)
     }
 
-    fn lock_pending_calls(&self) -> MutexGuard<'_, PendingCalls> {
-        self.pending_calls.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn with_snapshot_writer(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        log_bytes_max: Option<usize>,
+        mut machine: S,
+        write: WriteSnapshot<S>,
+    ) -> Self {
+        let is_trial_due = !S::HAS_FROZEN_FORMAT && check_command_layout::<S>(&persister);
+        let snapshot = persister.read_snapshot();
+        if !snapshot.is_empty() {
+            restore_or_panic(&mut machine, &snapshot);
+        }
+        let machine = Measured { machine, persister: persister.clone() };
+        machine.report_size();
+        if S::ENFORCES_LIMIT {
+            persister.leave_limit_to_service();
+        }
+        let log_bytes_max = log_bytes_max.map(|max| max.min(persister.bytes_max().unwrap_or(max)));
+        let snapshots = Snapshots {
+            write,
+            is_trial_due,
+            log_bytes_max,
+            threshold: rand::random_range(SNAPSHOT_THRESHOLD_RANGE),
+            applied_bytes: 0,
+            saving: None,
+        };
+        let (sender, receiver) = apply_channel();
+        let shared = Arc::new(Shared {
+            raft: DurableRaft::on_storage(peers, me, persister.clone(), sender),
+            pending_calls: Mutex::new(PendingCalls::new()),
+            limit: StoreLimit::new(persister),
+            applied_index: watch::Sender::default(),
+        });
+        let lab = Rsm::with_applier(shared.raft.lab().clone(), machine, |lab| {
+            DurableRsm { lab, shared: shared.clone() }.apply_forever(receiver, snapshots)
+        });
+        DurableRsm { lab, shared }
+    }
+
+    /// Like [`Rsm::submit`]. A retry whose first attempt has not been applied yet waits for that
+    /// attempt's entry, and appends nothing. Nor does a retry of a large command that was applied
+    /// while the retry was on its way.
+    ///
+    /// # Errors
+    /// Returns [`NotLeader`] if this server cannot tell whether the command was or will be applied.
+    ///
+    /// # Cancel safety
+    /// Once the future has been polled, the command may be applied even if the future is dropped.
+    pub async fn submit(&self, command: S::Command) -> Result<S::Output, NotLeader> {
+        let (term, true) = self.raft().get_state() else { return Err(NotLeader) };
+        let Some(call) = S::call(&command) else {
+            return self.admit(command)?.1.await.unwrap_or(Err(NotLeader));
+        };
+        let first_attempt = self.lock_pending_calls().first_attempt(call, term);
+        match first_attempt {
+            Some(FirstAttempt::Waiting(answer)) => return answer.await.unwrap_or(Err(NotLeader)),
+            // Only retries look at the state machine, because a slow command may have it locked.
+            Some(FirstAttempt::Ended) => {
+                if let Some(output) = self.inspect(|machine| machine.stored_output(&command)) {
+                    return Ok(output);
+                }
+            }
+            None => {}
+        }
+        let (entry, answer) = self.admit(command)?;
+        let answer = answer.shared();
+        self.lock_pending_calls().insert(call, entry, answer.clone());
+        answer.await.unwrap_or(Err(NotLeader))
+    }
+
+    /// Answers a read from the local state machine, without a log entry. Before it calls `read`, it
+    /// ensures that the state reflects every operation that has already completed (section 6.4 of
+    /// Ongaro's dissertation). Returns `None` if this server cannot ensure that. The caller should
+    /// then pass the read to [`DurableRsm::submit`].
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, `read` is not called.
+    pub async fn read<T>(&self, read: impl FnOnce(&mut S) -> T) -> Option<T> {
+        let index = self.raft().read_index().await?;
+        let mut applied = self.shared.applied_index.subscribe();
+        tokio::select! {
+            biased;
+            _ = applied.wait_for(|applied| *applied >= index) => {}
+            () = self.raft().stopped() => return None,
+        }
+        Some(self.inspect_mut(read))
+    }
+
+    /// See [`Rsm::inspect`].
+    pub fn inspect<T>(&self, look: impl FnOnce(&S) -> T) -> T {
+        self.lab.inspect(|measured| look(&measured.machine))
+    }
+
+    /// See [`Rsm::try_inspect`].
+    pub fn try_inspect<T>(&self, look: impl FnOnce(&S) -> T) -> Option<T> {
+        self.lab.try_inspect(|measured| look(&measured.machine))
+    }
+
+    /// Returns the underlying Raft server.
+    pub fn raft(&self) -> &DurableRaft {
+        &self.shared.raft
+    }
+
+    /// See [`Rsm::kill`].
+    pub fn kill(&self) {
+        self.lab.kill();
+    }
+
+    /// Appends a command to the log, whatever the size limit.
+    pub(crate) fn start(&self, command: S::Command) -> Result<StartedCommand<S::Output>, NotLeader> {
+        self.lab.start(command)
+    }
+
+    fn inspect_mut<T>(&self, change: impl FnOnce(&mut S) -> T) -> T {
+        self.lab.inspect_mut(|measured| change(&mut measured.machine))
+    }
+
+    fn lock_pending_calls(&self) -> MutexGuard<'_, PendingCalls<S::Output>> {
+        self.shared.pending_calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Applies messages until the channel is closed, and saves snapshots in the background.
-    pub(crate) async fn apply_forever(&self, server: &Arc<Shared<S>>, receiver: ApplyReceiver) {
-        let persister = &self.persister;
-        let log_bytes_max = server.lock_replica().switch_to_background_snapshots();
-        let log_bytes_max =
-            log_bytes_max.map(|limit| limit.min(persister.bytes_max().unwrap_or(limit)) as f64);
-        let mut snapshot = None::<JoinHandle<()>>;
-        let mut threshold = rand::random_range(SNAPSHOT_THRESHOLD_RANGE);
-        let mut applied = 0;
-        let mut sweeper = ReplySweeper::default();
-        while wait_for_message_or_saved_snapshot(&receiver, &mut snapshot).await {
-            loop {
-                if let Some(limit) = log_bytes_max
-                    && snapshot.as_ref().is_none_or(JoinHandle::is_finished)
-                    && let Some(mut copy) =
-                        server.lock_replica().copy_if_snapshot_is_due((limit * threshold) as usize)
-                {
-                    // The copy is swept separately, because the original keeps its replies.
-                    self.sweep(&mut sweeper.clone(), &mut copy);
-                    if self.limit.exceeds_snapshot(&copy) {
-                        tracing::warn!(
-                            "the store is too large for a snapshot, so delete some keys"
-                        );
-                    } else {
-                        let save = server.clone().save_snapshot(persister.clone(), applied, copy);
-                        snapshot = Some(tokio::spawn(server.clone().run_until_killed(save)));
-                    }
-                    threshold = rand::random_range(SNAPSHOT_THRESHOLD_RANGE);
+    async fn apply_forever(self, receiver: ApplyReceiver, mut snapshots: Snapshots<S>) {
+        let (mut applied, mut sweeper) = (0, ReplySweeper::default());
+        while snapshots.wait_for_message_or_end_of_save(&receiver).await {
+            while !snapshots.saving.as_ref().is_some_and(JoinHandle::is_finished) {
+                if snapshots.take_if_due(self.raft().persister()) {
+                    self.start_snapshot(applied, &mut snapshots, &sweeper);
                 }
                 let Some(message) = receiver.try_take() else { break };
                 let (ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. }) = message;
-                if let ApplyMsg::Command { command, .. } = &message {
-                    applied = index;
-                    let entry_bytes = command.len();
-                    block_if_large(entry_bytes, || server.apply_message(message));
-                    self.lock_pending_calls().remove_applied_calls(applied, entry_bytes);
-                    if sweeper.count_entry() {
-                        self.sweep(&mut sweeper, &mut server.lock_replica().machine);
+                applied = index;
+                match &message {
+                    ApplyMsg::Command { command, .. } => {
+                        let entry_bytes = command.len();
+                        snapshots.applied_bytes += entry_bytes;
+                        block_if_large(entry_bytes, || self.lab.apply_message(message));
+                        self.lock_pending_calls().remove_applied_calls(applied, entry_bytes);
+                        if sweeper.count_entry() {
+                            self.inspect_mut(|machine| self.sweep(&mut sweeper, machine));
+                        }
                     }
-                } else {
-                    let server = server.clone();
-                    persister
-                        .run_blocking(move || server.install_snapshot_from_leader(message))
-                        .await;
+                    ApplyMsg::Snapshot { snapshot, .. } => {
+                        let (server, snapshot) = (self.clone(), snapshot.clone());
+                        snapshots.applied_bytes = 0;
+                        let install = move || server.install_snapshot_from_leader(&snapshot);
+                        self.raft().persister().run_blocking(install).await;
+                    }
                 }
-                self.limit.record_applied(index);
+                self.shared.applied_index.send_replace(applied);
+                self.shared.limit.record_applied(applied);
             }
         }
     }
 
     /// Discards the stored replies for which the data and the sessions leave no room.
     fn sweep(&self, sweeper: &mut ReplySweeper, machine: &mut S) {
-        let bytes_max = self.limit.measure_sessions(machine);
+        let bytes_max = self.shared.limit.measure_sessions(machine);
         sweeper.sweep(machine, bytes_max);
     }
 
-    /// Appends a command to the log, and returns the channel for its result. A retry whose first
-    /// attempt has not been applied yet waits for that attempt's entry, and appends nothing. Nor
-    /// does a retry of a large command that was applied while the retry was on its way.
-    pub(crate) fn start(
-        &self,
-        server: &Shared<S>,
-        command: S::Command,
-    ) -> Result<AnswerReceiver<S::Output>, NotLeader> {
-        let Some((client, serial)) = S::call(&command) else {
-            return self.limit.start(server, command).map(|(_, answer)| answer);
+    /// Starts to save a snapshot of the current state, which is that at `index`.
+    fn start_snapshot(&self, index: Index, snapshots: &mut Snapshots<S>, sweeper: &ReplySweeper) {
+        let raft = self.raft().clone();
+        let Some(mut copy) = self.inspect(S::copy) else {
+            let snapshot = self.inspect_mut(snapshots.next_encoder());
+            snapshots.saving =
+                Some(tokio::spawn(async move { raft.save_snapshot(index, snapshot).await }));
+            return;
         };
-        let first_attempt = self.lock_pending_calls().index_and_term_of(client, serial);
-        if let Some(entry) = first_attempt {
-            if let Some(answer) = server.lock_waiting_callers().redirect_result_to_retry(entry) {
-                return Ok(answer);
-            }
-            // Only retries look at the state machine, because a slow command may have it locked.
-            if let Some(output) = server.lock_replica().machine().stored_output(&command) {
-                let (answer_to, answer) = oneshot::channel();
-                answer_to.send(Ok(output)).ok();
-                return Ok(answer);
-            }
+        // The copy is swept separately, because the original keeps its replies.
+        self.sweep(&mut sweeper.clone(), &mut copy);
+        if self.shared.limit.exceeds_snapshot(&copy) {
+            tracing::warn!("the store is too large for a snapshot, so delete some keys");
+            return;
         }
-        let (entry, answer) = self.limit.start(server, command)?;
-        self.lock_pending_calls().insert(client, serial, entry);
-        Ok(answer)
+        let encode = snapshots.next_encoder();
+        snapshots.saving = Some(tokio::spawn(async move {
+            let snapshot = raft.persister().run_blocking(move || encode(&mut copy)).await;
+            raft.save_snapshot(index, snapshot).await;
+        }));
+    }
+
+    /// Installs a snapshot from the leader. If possible, it is decoded into a copy of the state
+    /// machine, so that the state machine is not locked in the meantime. No caller waits for the
+    /// entries that it covers, because this server has lost any leadership.
+    pub(crate) fn install_snapshot_from_leader(&self, snapshot: &[u8]) {
+        let mut copy = self.inspect(S::copy);
+        copy.iter_mut().for_each(|copy| restore_or_panic(copy, snapshot));
+        self.lab.inspect_mut(|measured| {
+            match &mut copy {
+                // Freeing a large state takes a while, so do it after the lock has been released.
+                Some(copy) => mem::swap(&mut measured.machine, copy),
+                None => restore_or_panic(&mut measured.machine, snapshot),
+            }
+            measured.report_size();
+        });
     }
 }
 
-/// The clients' calls that this server has appended to its log and not yet applied.
-#[derive(Default)]
-struct PendingCalls {
-    /// The latest call of each client, with the index and term of its entry. A large call stays
-    /// here after it has been applied, until the client's next call.
-    latest: HashMap<ClientId, (Serial, (Index, Term))>,
-    /// The calls in the order in which they were appended.
-    appended: VecDeque<(Index, ClientId)>,
+/// Decides when the next snapshot is due, and how it is encoded.
+struct Snapshots<S> {
+    write: WriteSnapshot<S>,
+    /// Whether the next snapshot is restored on trial. That applies to the first one on a disk.
+    is_trial_due: bool,
+    log_bytes_max: Option<usize>,
+    /// The fraction of `log_bytes_max` at which the next snapshot is due.
+    threshold: f64,
+    /// The size of the entries that were applied since the last snapshot.
+    applied_bytes: usize,
+    saving: Option<JoinHandle<()>>,
 }
 
-impl PendingCalls {
-    /// Returns the index and term of a call's entry.
-    fn index_and_term_of(&self, client: ClientId, serial: Serial) -> Option<(Index, Term)> {
-        self.latest.get(&client).filter(|(last, _)| *last == serial).map(|(_, entry)| *entry)
+impl<S: DurableMachine> Snapshots<S> {
+    /// Returns whether a snapshot is due, and if so, begins to count for the next one.
+    fn take_if_due(&mut self, persister: &Persister) -> bool {
+        let Some(log_bytes_max) = self.log_bytes_max else { return false };
+        let log_bytes = (log_bytes_max as f64 * self.threshold) as usize;
+        let is_due = self.saving.is_none()
+            && self.applied_bytes >= (log_bytes / 3).max(1)
+            && persister.raft_state_size() >= log_bytes;
+        if is_due {
+            self.applied_bytes = 0;
+            self.threshold = rand::random_range(SNAPSHOT_THRESHOLD_RANGE);
+        }
+        is_due
     }
 
-    fn insert(&mut self, client: ClientId, serial: Serial, (index, term): (Index, Term)) {
-        self.latest.insert(client, (serial, (index, term)));
-        self.appended.push_back((index, client));
+    /// Returns the function that encodes the next snapshot.
+    fn next_encoder(&mut self) -> impl FnOnce(&mut S) -> Bytes + use<S> {
+        let (write, is_trial) = (self.write, mem::take(&mut self.is_trial_due));
+        move |machine| {
+            let mut out = Vec::with_capacity(machine.bytes().unwrap_or_default());
+            write(machine, &mut out);
+            if is_trial {
+                out.clear();
+                let ((), written) = VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut out));
+                restore_on_trial(machine, &out, written);
+            }
+            out.into()
+        }
     }
 
-    /// Removes the calls up to the entry that has just been applied, which has `entry_bytes` bytes.
-    fn remove_applied_calls(&mut self, applied: Index, entry_bytes: usize) {
-        while let Some((_, client)) = self.appended.pop_front_if(|(index, _)| *index <= applied) {
-            if entry_bytes >= LARGE_DATA_THRESHOLD_BYTES {
-                continue;
+    /// Waits until the apply channel has a message or the snapshot in progress has been saved. The
+    /// end of the save matters because the entries that were applied during it may need another
+    /// snapshot, even if no message follows. Returns `false` once the channel is closed.
+    async fn wait_for_message_or_end_of_save(&mut self, receiver: &ApplyReceiver) -> bool {
+        let Some(saving) = &mut self.saving else { return receiver.ready().await };
+        tokio::select! {
+            biased;
+            saved = saving => {
+                self.saving = None;
+                // A panic of the state machine must stop the server, wherever it happens.
+                if let Err(Ok(panic)) = saved.map_err(JoinError::try_into_panic) {
+                    resume_unwind(panic);
+                }
+                true
             }
-            // Keep the client's record if it now describes a newer call that is still pending.
-            if self.latest.get(&client).is_some_and(|(_, (index, _))| *index <= applied) {
-                self.latest.remove(&client);
-            }
+            ready = receiver.ready() => ready,
         }
     }
 }
 
-impl<T> WaitingCallers<T> {
-    /// Redirects the result of an entry to a retry of the same request, because the client has
-    /// given up on its first attempt. Returns the channel on which the retry receives the result,
-    /// or `None` if no caller is waiting for that entry.
-    fn redirect_result_to_retry(
-        &mut self,
-        (index, term): (Index, Term),
-    ) -> Option<AnswerReceiver<T>> {
-        let position = self.waiters.binary_search_by_key(&index, |waiter| waiter.index).ok()?;
-        let waiter = self.waiters.get_mut(position).filter(|waiter| waiter.term == term)?;
-        let (answer_to, answer) = oneshot::channel();
-        waiter.answer_to = answer_to;
-        Some(answer)
-    }
+/// A state machine that reports its size to a storage with a size limit.
+struct Measured<S> {
+    machine: S,
+    persister: Persister,
 }
 
-impl<S: StateMachine> Shared<S> {
-    /// Encodes `copy`, which is the state at `index`, and returns when that snapshot is on disk.
-    async fn save_snapshot(self: Arc<Self>, persister: Persister, index: Index, mut copy: S) {
-        let write_snapshot = self.lock_replica().next_snapshot_writer();
-        let encode = move || {
-            let mut snapshot = Vec::with_capacity(copy.bytes().unwrap_or_default());
-            write_snapshot(&mut copy, &mut snapshot);
-            Bytes::from(snapshot)
-        };
-        let snapshot = persister.run_blocking(encode).await;
-        self.raft.save_snapshot(index, snapshot).await;
-    }
-
-    /// Installs a snapshot from the leader. It is decoded into a copy of the state machine, so that
-    /// the state machine is not locked in the meantime.
-    fn install_snapshot_from_leader(&self, message: ApplyMsg) {
-        let copy = self.lock_replica().machine().copy();
-        let (Some(copy), ApplyMsg::Snapshot { index, snapshot, .. }) = (copy, &message) else {
-            return self.apply_message(message);
-        };
-        let write_snapshot = self.lock_replica().write_snapshot;
-        let mut replica =
-            Replica::from_stored_snapshot(copy, Persister::new(), None, write_snapshot);
-        replica.install_snapshot(snapshot);
-        // Freeing a large state takes a while, so do it after the lock has been released.
-        let old_state = self.lock_replica().replace_state_machine(replica);
-        drop(old_state);
-        self.lock_waiting_callers().fail_callers_up_to(*index);
-        #[cfg(feature = "read-index")]
-        self.applied_index.send_replace(*index);
-    }
-}
-
-impl<S: StateMachine> Replica<S> {
-    /// If the state machine can be copied cheaply, stops
-    /// [`Replica::record_entry_and_snapshot_if_due`] from making snapshots, and returns the limit
-    /// on the log's size in bytes. Returns `None` if the state machine cannot be copied or the log
-    /// has no limit.
-    fn switch_to_background_snapshots(&mut self) -> Option<usize> {
-        if self.machine.copy().is_some() { self.raft_state_bytes_max.take() } else { None }
-    }
-
-    /// Returns a copy of the state machine to make a snapshot from, if a snapshot is due.
-    fn copy_if_snapshot_is_due(&mut self, log_bytes: usize) -> Option<S> {
-        let is_due = self.applied_bytes >= (log_bytes / 3).max(1)
-            && self.persister.raft_state_size() >= log_bytes;
-        if !is_due {
-            return None;
+impl<S: DurableMachine> Measured<S> {
+    fn report_size(&self) {
+        if self.persister.bytes_max().is_some() {
+            self.persister.count(self.machine.bytes());
         }
-        self.applied_bytes = 0;
-        self.machine.copy()
     }
+}
 
-    /// Replaces the state machine with that of `other`, and returns the old one.
-    fn replace_state_machine(&mut self, other: Replica<S>) -> S {
-        self.applied_bytes = 0;
-        let old_state = std::mem::replace(&mut self.machine, other.machine);
+impl<S: DurableMachine> StateMachine for Measured<S> {
+    const ENTRY: Option<Tag> = S::ENTRY;
+
+    type Command = S::Command;
+    type Output = S::Output;
+
+    fn apply(&mut self, command: S::Command) -> S::Output {
+        let output = self.machine.apply(command);
+        // Report the new size before the reply, because the client's next write may need the space
+        // that this command has freed.
         self.report_size();
-        old_state
+        output
+    }
+
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        self.machine.snapshot(out);
+    }
+
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        self.machine.restore(from)
     }
 }
 
-/// Waits until the apply channel has a message or the snapshot in progress has been saved. The end
-/// of the save matters because the entries that were applied during it may need another snapshot,
-/// even if no message follows. Returns `false` once the channel is closed.
-async fn wait_for_message_or_saved_snapshot(
-    receiver: &ApplyReceiver,
-    snapshot: &mut Option<JoinHandle<()>>,
-) -> bool {
-    let Some(saving) = snapshot else { return receiver.ready().await };
-    tokio::select! {
-        biased;
-        ready = receiver.ready() => ready,
-        _ = saving => {
-            *snapshot = None;
-            true
-        }
-    }
+/// Panics if the storage's directory has commands that the service could misread. Returns whether
+/// there is a directory.
+fn check_command_layout<S: DurableMachine>(persister: &Persister) -> bool {
+    let checked = persister.update_command_layout(|recorded| {
+        labgob::check_layout_change::<S::Command>(recorded, S::SAME_BYTES_AS).map_err(|change| {
+            format!(
+                "{change}Undo the change, and add new variants only at the end. If the bytes mean \
+                 the same, add the layout's number to `DurableMachine::SAME_BYTES_AS`"
+            )
+        })
+    });
+    checked.unwrap_or_else(|error| panic!("this service refuses its log in {error}"))
 }

@@ -10,15 +10,15 @@ use anyhow::anyhow;
 use clap::error::{ContextKind, ContextValue};
 use toml::{Table, Value};
 
-use super::{Usage, settings::expand_tilde};
+use crate::{Usage, settings::expand_tilde};
 
 const CONFIG_FLAG: &str = "--config";
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// The command line combined with the configuration file.
-pub(super) struct MergedArgs {
+pub(crate) struct MergedArgs {
     /// A command line that includes the file's settings as flags.
-    pub(super) command_line: Vec<OsString>,
+    pub(crate) command_line: Vec<OsString>,
     /// The file's path, and the flags that came from it.
     file: Option<(PathBuf, Vec<String>)>,
 }
@@ -26,7 +26,7 @@ pub(super) struct MergedArgs {
 impl MergedArgs {
     /// Converts an error from parsing the arguments. If the invalid flag came from the
     /// configuration file, the message includes the file's path.
-    pub(super) fn explain_parse_error(&self, error: clap::Error) -> anyhow::Error {
+    pub(crate) fn explain_parse_error(&self, error: clap::Error) -> anyhow::Error {
         let Some(ContextValue::String(argument)) = error.get(ContextKind::InvalidArg) else {
             return error.into();
         };
@@ -46,7 +46,7 @@ impl MergedArgs {
 ///
 /// # Errors
 /// Returns an error if the file cannot be read or is not a table of settings.
-pub(super) fn merge_config_file_args(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
+pub(crate) fn merge_config_file_args(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
     let is_flag = |flag: &str, arg: &OsString| {
         arg.to_str()
             .and_then(|arg| arg.strip_prefix(flag))

@@ -6,23 +6,23 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use futures::future::join_all;
 use labrpc::{End, Service};
-use raft::{GroupReport, Raft};
+use raft_durable::{DurableRaft, GroupReport};
 use tarpc::{context, server::Serve};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Usage, status};
+use crate::{Usage, status};
 
 /// How long to wait for one answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between two looks at the servers.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a server with an empty directory may need to learn that its group exists.
-pub(super) const TIME_TO_FIND_GROUP: Duration = Duration::from_millis(500);
+pub(crate) const TIME_TO_FIND_GROUP: Duration = Duration::from_millis(500);
 
 /// The RPC of `kvctl init`.
 #[tarpc::service]
 trait FoundingService {
-    /// Calls [`Raft::allow_founding`].
+    /// Calls [`DurableRaft::allow_founding`].
     async fn allow();
 }
 
@@ -33,7 +33,7 @@ impl FoundingService for Raft {
 }
 
 /// Returns the service through which [`found_group`] reaches a server.
-pub(super) fn founding_service(raft: &Raft) -> Service {
+pub(crate) fn founding_service(raft: &DurableRaft) -> Service {
     let raft = raft.clone();
     Service::new("FoundingService", move |context, request| {
         FoundingService::serve(raft.clone()).serve(context, request)

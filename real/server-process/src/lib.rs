@@ -1,5 +1,5 @@
-//! Runs the services of Labs 3 and 4 as real processes, with TCP, a disk and Redis clients. This
-//! module needs the feature `programs`, and is not part of the lab.
+//! Turns a server into a process, with a command line, ports, a status and a clean shutdown.
+//! Start reading at [`ServerProcess`].
 //!
 //! | module | job |
 //! | --- | --- |
@@ -7,20 +7,11 @@
 //! | `process`, `port` | set up a server's ports, peers and storage, and shut it down |
 //! | `founding` | `kvctl init`, without which empty servers serve nothing |
 //! | `one_group` | keeps calls to a list of addresses inside one group |
-//! | `durable` | the backend of [`Rsm`](crate::Rsm) for storage on disk, and the limit of a store |
-//! | `values`, `chunks` | a map that is cheap to clone, and can be split into chunks |
-//! | `large_commands` | the clerk's handling of commands of many megabytes |
-//! | `redis`, `kv_store`, `text` | connect a service to the crate `redis-front-end` |
-//! | `steps` | execute Redis commands on the map |
-//! | `status`, `metrics`, `log` | report the state of a server |
+//! | `status`, `redis`, `metrics`, `log` | report the state of a server |
 //! | `registration` | the RPCs about the identities and addresses of the groups of Lab 4 |
 
-mod chunks;
 mod config_file;
-pub(crate) mod durable;
 pub mod founding;
-mod kv_store;
-mod large_commands;
 mod log;
 mod metrics;
 pub mod one_group;
@@ -30,9 +21,6 @@ mod redis;
 pub mod registration;
 mod settings;
 pub mod status;
-mod steps;
-pub mod text;
-pub(crate) mod values;
 
 use std::{env, ffi::OsString, panic, process::ExitCode};
 
@@ -40,14 +28,8 @@ use clap::Parser;
 use labrpc::tcp::PROTOCOL;
 use raft::persister::FORMAT;
 
-pub use self::{
-    durable::limit::{Growth, LimitedStore},
-    process::{CONTROLLER, ServerProcess},
-};
-pub use kv_store::{KvFrontEnd, KvStore};
-pub use redis_front_end::{Store, slot};
-pub use settings::{CLUSTER, Settings, address, paths};
-pub use steps::Steps;
+pub use process::{CONTROLLER, ServerProcess};
+pub use settings::{CLUSTER, DEFAULT_WRITE_TIMEOUT_MS, Settings, address, paths};
 
 /// The exit code for invalid arguments or an invalid configuration. Other errors exit with 1.
 const USAGE_EXIT_CODE: u8 = 2;

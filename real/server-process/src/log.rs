@@ -5,10 +5,11 @@ use tracing_subscriber::{filter::Targets, fmt, layer::SubscriberExt, util::Subsc
 
 /// Starts logging this project's events at level INFO and above. The labs' trace events and those
 /// of other libraries are left out.
-pub(super) fn start_logging() {
+pub(crate) fn start_logging() {
     let lines = fmt::layer().with_writer(std::io::stderr).with_target(false).with_ansi(false);
     let ours = Targets::new().with_targets(
-        ["labrpc", "raft", "kvraft", "shardkv"].map(|name| (name, LevelFilter::INFO)),
+        // Each name is a prefix, so `raft` includes `raft_durable`.
+["labrpc", "raft", "kvraft", "shardkv", "server_process", "kv_cluster"].map(|name| (name, LevelFilter::INFO)),
     );
     tracing_subscriber::registry().with(lines).with(ours).init();
 }

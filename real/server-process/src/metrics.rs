@@ -6,17 +6,17 @@ use labrpc::tcp::Wire;
 use raft::Persister;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::status::{ServerStatus, StatusReporter};
+use crate::status::{ServerStatus, StatusReporter};
 
 const REQUEST_BYTES_MAX: usize = 8 << 10;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The response to a client that exceeds the connection limit.
-pub(super) const TOO_MANY_CLIENTS_RESPONSE: &str =
+pub(crate) const TOO_MANY_CLIENTS_RESPONSE: &str =
     "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
 /// Answers one HTTP request, and closes the connection.
-pub(super) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> io::Result<()> {
+pub(crate) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> io::Result<()> {
     let path = tokio::time::timeout(REQUEST_TIMEOUT, read_request_path(&mut wire)).await??;
     // Ignore the query parameters that Prometheus may add.
     let (status, text) = match path.as_deref().and_then(|path| path.split('?').next()) {
@@ -114,7 +114,7 @@ mod tests {
     use raft::{Raft, apply_channel};
     use tokio::{io::duplex, task::yield_now};
 
-    use super::{super::status::tests::server, *};
+    use super::{crate::status::tests::server, *};
 
     /// Sends a request in these pieces, disconnects, and returns the path that the server has read.
     async fn requested_path(pieces: &[&str]) -> io::Result<Option<String>> {
@@ -151,7 +151,7 @@ mod tests {
     async fn waiting_for_a_request_times_out() {
         let (persister, end) =
             (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
-        let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
+        let raft = DurableRaft::on_storage(vec![end], 0, persister.clone(), apply_channel().0);
         let reporter = StatusReporter { name: "me".into(), raft, persister, redis: None };
         let (_client, server) = duplex(1);
         let client_task =

@@ -8,11 +8,11 @@ use std::{
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use labrpc::{End, Service, tcp::Party};
-use raft::GroupReport;
+use raft_durable::GroupReport;
 use tarpc::{context, server::Serve};
 use tokio::{task::JoinHandle, time::Instant};
 
-use super::founding;
+use crate::founding;
 
 /// After this time a server is asked again, because another one may have taken its address.
 const ANSWER_LIFETIME: Duration = Duration::from_secs(10);
@@ -34,7 +34,7 @@ impl StrangerService for Strangers {
 }
 
 /// Returns a [`StrangerService`] that answers with the result of `list`.
-pub(super) fn stranger_service(list: impl Fn() -> Vec<String> + Send + Sync + 'static) -> Service {
+pub(crate) fn stranger_service(list: impl Fn() -> Vec<String> + Send + Sync + 'static) -> Service {
     let strangers = Strangers(Arc::new(list));
     Service::new("StrangerService", move |context, request| {
         strangers.clone().serve().serve(context, request)

@@ -15,7 +15,7 @@ use tokio::{
     sync::Semaphore,
 };
 
-use super::Usage;
+use crate::Usage;
 
 /// The maximum number of concurrent clients, if the limit on open files allows that many.
 const CLIENTS_MAX: usize = 10_000;
@@ -38,7 +38,7 @@ async fn is_tls_client(stream: &TcpStream) -> io::Result<bool> {
 }
 
 /// A port that is bound but not served yet.
-pub(super) struct BoundPort {
+pub(crate) struct BoundPort {
     socket: TcpListener,
     party: Party,
     /// Whether clients may connect without TLS even if the server has certificates.
@@ -53,7 +53,7 @@ fn are_loopback(addresses: &[SocketAddr]) -> bool {
 }
 
 /// Rejects an address that other machines can reach, unless TLS or `--insecure` is enabled.
-pub(super) async fn reject_unprotected_public_address(
+pub(crate) async fn reject_unprotected_public_address(
     address: &str,
     party: &Party,
     insecure: bool,
@@ -73,7 +73,7 @@ pub(super) async fn reject_unprotected_public_address(
 impl BoundPort {
     /// Binds a port at `address`. Fails if the address is public and not protected by TLS, unless
     /// `insecure` is set.
-    pub(super) async fn open(
+    pub(crate) async fn open(
         address: &str,
         party: &Party,
         insecure: bool,
@@ -95,19 +95,19 @@ impl BoundPort {
     ///
     /// # Errors
     /// Returns an error if the socket's address cannot be read.
-    pub(super) fn allow_plaintext_on_loopback(self) -> io::Result<BoundPort> {
+    pub(crate) fn allow_plaintext_on_loopback(self) -> io::Result<BoundPort> {
         let allows_plaintext = self.address()?.ip().is_loopback();
         Ok(BoundPort { allows_plaintext, ..self })
     }
 
     /// Returns the bound address, which has the actual port even if port 0 was requested.
-    pub(super) fn address(&self) -> io::Result<SocketAddr> {
+    pub(crate) fn address(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()
     }
 
     /// Serves clients forever, with one call of `handle` each. Clients beyond the limit are sent
     /// `too_many_clients` and disconnected.
-    pub(super) async fn serve<C, F>(
+    pub(crate) async fn serve<C, F>(
         self,
         protocol: &'static str,
         too_many_clients: &'static str,

@@ -2,18 +2,18 @@
 
 use std::{io, mem, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
-use anyhow::Context;
 use labrpc::{
     End, Server,
-    tcp::{Listener, Party, Tls},
+    tcp::{Party, Tls},
 };
-use raft::{Persister, Raft, ServerId};
+use raft::{Persister, RaftEnd, ServerId};
+use raft_durable::{DurableRaft, PreparedServer, ServerConfig};
 use redis_front_end::{
     ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock, Store, TOO_MANY_CLIENTS,
 };
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::{
+use crate::{
     Settings, Usage,
     founding::{self, FoundedPart, TIME_TO_FIND_GROUP},
     log, metrics,
@@ -33,10 +33,6 @@ pub struct ServerProcess {
     pub party: Party,
     /// The endpoints of the servers in its group, in the order of their IDs.
     pub peers: Vec<End>,
-    /// This server's position in `peers`.
-    pub me: ServerId,
-    /// The server's storage.
-    pub persister: Persister,
     name: String,
     /// The addresses of `peers`.
     peer_addresses: Vec<String>,
@@ -44,7 +40,7 @@ pub struct ServerProcess {
     controller: Option<OneGroup>,
     /// What `kvctl init` founds, unless this is a server of a group in Lab 4.
     part: FoundedPart,
-    listener: Listener,
+    prepared: PreparedServer,
     redis: Option<BoundPort>,
     /// The address at which Redis clients reach this server.
     advertised: Option<String>,
@@ -76,30 +72,24 @@ impl ServerProcess {
         let ends = settings.peers.iter().enumerate();
         let peers: Vec<End> = ends.map(|(id, address)| party.end_to(&name(id), address)).collect();
         port::reject_unprotected_public_address(&own, &party, settings.insecure).await?;
-        if let Some(folder) = &settings.data {
-            let checked = Raft::check_directory(folder, &peers, me).await;
-            checked.with_context(|| format!("{} was left unchanged", folder.display()))?;
-        }
-        let listener =
-            party.listen(&own).await.with_context(|| format!("cannot listen at {own}"))?;
+        let config = ServerConfig {
+            party: party.clone(),
+            listen: own,
+            peers: peers.clone(),
+            me,
+            directory: settings.data.clone(),
+            owner: format!("{} of cluster {}", name(me), settings.cluster),
+            store_bytes_max: Some(settings.store_bytes_max),
+            is_restored: settings.restored,
+            accepts_loss: settings.accept_loss,
+            awaits_init: true,
+        };
+        let prepared = config.prepare().await?;
+        let (_, _, persister) = prepared.raft_arguments();
         let open = async |address: &Option<String>| match address {
             Some(address) => BoundPort::open(address, &party, settings.insecure).await.map(Some),
             None => Ok(None),
         };
-        let persister = match &settings.data {
-            Some(folder) => {
-                let opened = Persister::open(
-                    folder,
-                    &format!("{} of cluster {}", name(me), settings.cluster),
-                );
-                // The error's message already includes its causes, which anyhow would print again.
-                opened.map_err(|error| anyhow::anyhow!("{error}"))?
-            }
-            None => Persister::new(),
-        };
-        let persister = persister.limited(settings.store_bytes_max).replaceable().awaiting_init();
-        let persister = if settings.accept_loss { persister.accepting_loss() } else { persister };
-        let persister = if settings.restored { persister.restored() } else { persister };
         tracing::info!(
             "starting with {} MB of log and {} MB of snapshot",
             persister.raft_state_size() >> 20,
@@ -122,15 +112,18 @@ impl ServerProcess {
             part: if group == CONTROLLER { FoundedPart::Controller } else { FoundedPart::Group },
             party,
             peers,
-            me,
-            persister,
-            listener,
+            prepared,
             redis,
             advertised,
             metrics,
             client_options,
             shutdown_lock: ShutdownLock::default(),
         })
+    }
+
+    /// Returns the peers, the ID and the storage with which to start the server.
+    pub fn raft_arguments(&self) -> (Vec<RaftEnd>, ServerId, Persister) {
+        self.prepared.raft_arguments()
     }
 
     /// Connects a server of a group in Lab 4 to its controller. Such a group needs no `kvctl init`,
@@ -140,38 +133,30 @@ impl ServerProcess {
     }
 
     /// Returns the source of this server's status reports.
-    fn status_reporter(&self, raft: &Raft) -> StatusReporter {
-        let (name, persister) = (self.name.clone(), self.persister.clone());
-        StatusReporter { name, raft: raft.clone(), persister, redis: self.advertised.clone() }
+    fn status_reporter(&self, raft: &DurableRaft) -> StatusReporter {
+        StatusReporter { name: self.name.clone(), raft: raft.clone(), redis: self.advertised.clone() }
     }
 
-    /// Adds the status service, and Raft's services for real servers, to `services`.
-    ///
-    /// # Errors
-    /// Currently never fails.
-    pub fn with_status(&self, services: Server, raft: &Raft) -> anyhow::Result<Arc<Server>> {
+    /// Adds the services through which `kvctl` inspects and founds the group.
+    fn with_status(&self, services: Server, raft: &DurableRaft) -> Server {
         let (addresses, controller) = (self.peer_addresses.clone(), self.controller.clone());
         let own = raft.clone();
         let strangers = move || {
             let peers = own.foreign_peers().into_iter().map(|server| addresses[server].clone());
             peers.chain(controller.iter().flat_map(OneGroup::strangers)).collect()
         };
-        Ok(Arc::new(
             services
                 .with(founding::founding_service(raft))
                 .with(one_group::stranger_service(strangers))
-                .with(raft.piece_service())
-                .with(raft.rejoin_service())
-                .with(super::registration::default_membership_service())
-                .with(self.status_reporter(raft).service()),
-        ))
+                .with(crate::registration::default_membership_service())
+                .with(self.status_reporter(raft).service())
     }
 
     /// Starts serving Redis clients, if `--redis` was given.
     ///
     /// # Errors
     /// Returns an error if the socket's address cannot be read.
-    pub fn open_redis(&mut self, raft: &Raft, store: impl Store) -> anyhow::Result<()> {
+    pub fn open_redis(&mut self, raft: &DurableRaft, store: impl Store) -> anyhow::Result<()> {
         let reporter = self.status_reporter(raft);
         if let Some(port) = self.redis.take() {
             tracing::info!("listening for Redis clients at {}", port.address()?);
@@ -188,16 +173,17 @@ impl ServerProcess {
         Ok(())
     }
 
-    /// Serves RPCs until the process receives SIGTERM or SIGINT.
+    /// Serves `services`, Raft's RPCs and the status until the process
+    /// receives SIGTERM or SIGINT.
     ///
     /// # Errors
-    /// Returns an error if the disk fails, the server has [stopped](Raft::stopped), the peers
+    /// Returns an error if the disk fails, the server has [stopped](DurableRaft::stopped), the peers
     /// belong to another group, or the signal handlers cannot be installed.
     ///
     /// # Cancel safety
     /// Dropping the future stops neither Raft nor the Redis clients, and a failure of the disk
     /// then goes unnoticed, so the process should exit.
-    pub async fn serve(self, services: Arc<Server>, raft: &Raft) -> anyhow::Result<()> {
+    pub async fn serve(self, services: Server, raft: &DurableRaft) -> anyhow::Result<()> {
         if self.redis.is_some() {
             return Err(
                 Usage("this server stores no keys, so it does not support --redis".into()).into()
@@ -208,7 +194,7 @@ impl ServerProcess {
         } else {
             tokio::spawn(log_unless_founded(raft.clone(), self.part));
         }
-        let reporter = self.status_reporter(raft);
+        let (services, reporter) = (self.with_status(services, raft), self.status_reporter(raft));
         if let Some(port) = self.metrics {
             let reporter = reporter.clone();
             tokio::spawn(port.serve("metrics", metrics::TOO_MANY_CLIENTS_RESPONSE, move |wire| {
@@ -219,21 +205,18 @@ impl ServerProcess {
         // next line of the log.
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
-        tracing::info!("{} listens at {}", self.name, self.listener.address());
+        let running = self.prepared.serve(raft, services);
+        tracing::info!("{} listens at {}", self.name, running.address());
         let shutdown = async {
             tokio::select! {
                 _ = terminate.recv() => {}
                 _ = interrupt.recv() => {}
             }
             drain_clients(&self.shutdown_lock).await;
-            self.persister.close().await;
         };
         tokio::select! {
-            () = self.listener.serve_until_dropped(services) => {}
-            () = shutdown => {}
-            () = raft.stopped() => anyhow::bail!("the server was killed, or has panicked"),
-            mismatch = raft.mismatch() => return Err(mismatch.into()),
-            error = self.persister.failure() => anyhow::bail!("the disk has failed, so the stored state is uncertain: {error}"),
+            () = shutdown => running.close().await,
+            failure = running.failure() => return Err(failure.into()),
         }
         tracing::info!("shutting down");
         Ok(())
@@ -241,7 +224,7 @@ impl ServerProcess {
 }
 
 /// Tells the operator why the server serves nothing, unless it soon finds its group.
-async fn log_unless_founded(raft: Raft, part: FoundedPart) {
+async fn log_unless_founded(raft: DurableRaft, part: FoundedPart) {
     if tokio::time::timeout(2 * TIME_TO_FIND_GROUP, raft.founded()).await.is_err() {
         tracing::warn!("{}", part.describe_unfounded());
     }

@@ -3,7 +3,7 @@
 use futures::future::BoxFuture;
 use redis_front_end::{LocalServer, NodeStatus};
 
-use super::status::{ServerStatus, StatusReporter, UNRESPONSIVE_ROLE};
+use crate::status::{ServerStatus, StatusReporter, UNRESPONSIVE_ROLE};
 
 impl LocalServer for StatusReporter {
     fn status(&self) -> BoxFuture<'_, NodeStatus> {
@@ -11,11 +11,11 @@ impl LocalServer for StatusReporter {
     }
 
     fn size_limit(&self) -> Option<usize> {
-        self.persister.bytes_max()
+        self.raft.persister().bytes_max()
     }
 
     fn has_room(&self, bytes: usize) -> bool {
-        self.persister.has_room(bytes)
+        self.raft.persister().has_room(bytes)
     }
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Application {
     /// The group's number.
     pub gid: u64,
-    /// The group's [random ID](raft::Raft::group_id).
+    /// The group's [random ID](raft_durable::DurableRaft::group_id).
     pub id: u64,
     /// Whether the group has applied a configuration, which a newly founded group has not.
     pub has_data: bool,
@@ -50,7 +50,7 @@ pub struct ControllerView {
 /// leader.
 #[tarpc::service]
 pub trait RegistryService {
-    /// Records the [random ID](raft::Raft::group_id) of a group, so that the controller can detect
+    /// Records the [random ID](raft_durable::DurableRaft::group_id) of a group, so that the controller can detect
     /// a group that has lost all its data directories and was started afresh. Returns whether the
     /// group may serve. A group from data format 1 or 2 has joined without an ID.
     async fn admit(application: Application) -> Option<bool>;
@@ -76,7 +76,7 @@ pub type MembershipEnd = ClientEnd<MembershipServiceRequest, MembershipServiceRe
 
 /// Returns the service for a program that offers no [`MembershipService`] of its own. It accepts
 /// every controller, so that `kvctl` and the other groups can still call that program.
-pub(super) fn default_membership_service() -> Service {
+pub(crate) fn default_membership_service() -> Service {
     Service::new("MembershipService", |_, _: MembershipServiceRequest| async {
         Ok(MembershipServiceResponse::UsesController(Some(true)))
     })

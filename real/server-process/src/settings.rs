@@ -16,7 +16,7 @@ const STORE_BYTES_MAX: usize = labgob::ENCODED_BYTES_MAX - (64 << 20);
 
 /// The default time limit for a write. It is below one second, because redis-rb retries after one
 /// second, sooner than the other common clients, and the reply needs some time to arrive.
-pub(super) const DEFAULT_WRITE_TIMEOUT_MS: u64 = 800;
+pub const DEFAULT_WRITE_TIMEOUT_MS: u64 = 800;
 
 /// The settings that all server programs share.
 #[derive(Args, Clone, Debug)]
@@ -27,63 +27,63 @@ pub struct Settings {
     config: Option<PathBuf>,
     /// This server's position in --peers, starting at 0
     #[arg(long, value_name = "N")]
-    pub(super) id: usize,
+    pub(crate) id: usize,
     /// The addresses of all servers of the group, including this one, in the same order on every
     /// server: HOST:PORT,HOST:PORT,…
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, value_parser = address)]
-    pub(super) peers: Vec<String>,
+    pub(crate) peers: Vec<String>,
     /// The data directory, which is created if necessary
     #[arg(long, value_name = "FOLDER", value_parser = paths(), group = "storage")]
-    pub(super) data: Option<PathBuf>,
+    pub(crate) data: Option<PathBuf>,
     /// Use no data directory, so that the server loses its state when it exits
     #[arg(long, group = "storage")]
     in_memory: bool,
     /// The data directory was rolled back other than by copying files, as by a snapshot of its
     /// volume: wait for all other servers before voting. Leave it out once the server has caught up
     #[arg(long)]
-    pub(super) restored: bool,
+    pub(crate) restored: bool,
     /// If most servers of the group have lost data, continue from the most complete surviving log.
     /// In Lab 4, also continue from copies made before an upgrade. Acknowledged writes may be gone
     #[arg(long)]
-    pub(super) accept_loss: bool,
+    pub(crate) accept_loss: bool,
     /// The size limit for all keys and values, in bytes; writes beyond it are refused
     #[arg(long, value_name = "BYTES", default_value_t = STORE_BYTES_MAX, value_parser = parse_store_bytes_max)]
-    pub(super) store_bytes_max: usize,
+    pub(crate) store_bytes_max: usize,
     /// The address to listen on, if it differs from this server's address in --peers
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
-    pub(super) listen: Option<String>,
+    pub(crate) listen: Option<String>,
     /// The name of the cluster; servers and clients of different clusters reject each other
     #[arg(long, value_name = "NAME", default_value = CLUSTER)]
-    pub(super) cluster: String,
+    pub(crate) cluster: String,
     /// The address to listen on for Redis clients
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
-    pub(super) redis: Option<String>,
+    pub(crate) redis: Option<String>,
     /// The address at which Redis clients reach this server. The default is --redis; if that
     /// listens on all interfaces, its host is taken from --peers
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
-    pub(super) advertise: Option<String>,
+    pub(crate) advertise: Option<String>,
     /// How a server that is not the leader handles Redis commands
     #[arg(long, value_name = "HOW", default_value = "forward")]
-    pub(super) elsewhere: FollowerMode,
+    pub(crate) elsewhere: FollowerMode,
     /// The time limit for a Redis write, in milliseconds; keep it below the timeout after which
     /// your clients retry
     #[arg(long, value_name = "MILLISECONDS", default_value_t = DEFAULT_WRITE_TIMEOUT_MS)]
-    pub(super) answer_ms_max: u64,
+    pub(crate) answer_ms_max: u64,
     /// The address at which to serve /metrics for Prometheus
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
-    pub(super) metrics: Option<String>,
+    pub(crate) metrics: Option<String>,
     /// A folder with ca.pem, cert.pem and key.pem; all connections then need a certificate from
     /// that authority
     #[arg(long, value_name = "FOLDER", value_parser = paths())]
-    pub(super) tls: Option<PathBuf>,
+    pub(crate) tls: Option<PathBuf>,
     /// Accept connections from other machines without TLS
     #[arg(long)]
-    pub(super) insecure: bool,
+    pub(crate) insecure: bool,
 }
 
 /// How a server that is not the leader handles a Redis command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum FollowerMode {
+pub(crate) enum FollowerMode {
     /// Forward the command to the leader; this works with every client
     Forward,
     /// Redirect the client with -MOVED; this saves a hop for cluster-aware clients
@@ -117,7 +117,7 @@ pub fn paths() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(expand_tilde)
 }
 
-pub(super) fn expand_tilde(path: PathBuf) -> Result<PathBuf, &'static str> {
+pub(crate) fn expand_tilde(path: PathBuf) -> Result<PathBuf, &'static str> {
     match path.strip_prefix("~") {
         Ok(rest) => {
             Ok(env::home_dir().ok_or("the home folder is unknown; write the full path")?.join(rest))

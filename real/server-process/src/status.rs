@@ -9,7 +9,8 @@ use std::{
 
 use futures::future::join_all;
 use labrpc::{ClientEnd, End, Service};
-use raft::{Index, Persister, Raft, Term};
+use raft::{Index, Term};
+use raft_durable::DurableRaft;
 use serde::{Deserialize, Serialize};
 use tarpc::{context, server::Serve};
 
@@ -20,7 +21,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 const FREE_BYTES_MIN: usize = 4 << 10;
 
 /// The role that is reported for a server that does not answer.
-pub(super) const UNRESPONSIVE_ROLE: &str = "silent";
+pub(crate) const UNRESPONSIVE_ROLE: &str = "silent";
 
 /// The status of one server.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -71,13 +72,17 @@ pub type StatusEnd = ClientEnd<StatusServiceRequest, StatusServiceResponse>;
 /// Produces the status reports of one server.
 #[derive(Clone, Debug)]
 pub struct StatusReporter {
-    pub(super) name: String,
-    pub(super) raft: Raft,
-    pub(super) persister: Persister,
-    pub(super) redis: Option<String>,
+    pub(crate) name: String,
+    pub(crate) raft: DurableRaft,
+    pub(crate) redis: Option<String>,
 }
 
 impl StatusReporter {
+    /// Creates the reporter of a server that has no name and no port for Redis clients.
+    pub fn unnamed(raft: DurableRaft) -> Self {
+        StatusReporter { name: String::new(), raft, redis: None }
+    }
+
     /// Returns the server's current status.
     ///
     /// # Cancel safety
@@ -98,15 +103,15 @@ impl StatusReporter {
             commit_index: status.commit_index,
             last_applied: status.last_applied,
             log_entries: status.last_index + 1 - status.first_index,
-            raft_state_bytes: self.persister.raft_state_size() as u64,
-            snapshot_bytes: self.persister.snapshot_size() as u64,
-            is_full: !self.persister.has_room(FREE_BYTES_MIN),
+            raft_state_bytes: self.raft.persister().raft_state_size() as u64,
+            snapshot_bytes: self.raft.persister().snapshot_size() as u64,
+            is_full: !self.raft.persister().has_room(FREE_BYTES_MIN),
             redis: self.redis.clone(),
         }
     }
 
     /// Returns the RPC service through which others request the status.
-    pub(super) fn service(&self) -> Service {
+    pub(crate) fn service(&self) -> Service {
         let reporter = self.clone();
         Service::new("StatusService", move |ctx, request| {
             reporter.clone().serve().serve(ctx, request)
@@ -200,7 +205,7 @@ pub fn leader<'a>(servers: impl IntoIterator<Item = &'a ServerStatus>) -> Option
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use labrpc::{Latency, Network, Server};
     use raft::apply_channel;
     use tarpc::ServerError;
@@ -208,7 +213,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    pub(in crate::real_server) fn server(name: &str, role: &str, term: Term) -> ServerStatus {
+    pub(crate) fn server(name: &str, role: &str, term: Term) -> ServerStatus {
         ServerStatus {
             name: name.into(),
             pid: 1,
@@ -284,7 +289,7 @@ pub(super) mod tests {
             end
         };
         let (persister, (sender, _receiver)) = (Persister::new(), apply_channel());
-        let raft = Raft::make(vec![net.make_end("alone").client()], 0, persister.clone(), sender);
+        let raft = DurableRaft::on_storage(vec![net.make_end("alone").client()], 0, persister.clone(), sender);
         raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
         let started = [(); 3].map(|()| raft.start("entry").0);
         assert_eq!(started, [1, 2, 3]);

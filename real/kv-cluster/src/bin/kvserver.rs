@@ -3,11 +3,8 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use kvraft::{
-    KvServer,
-    real_server::{self, KvStore, ServerProcess, Settings},
-};
-use labrpc::End;
+use kv_cluster::{KvServer, KvStore};
+use server_process::{ServerProcess, Settings};
 
 /// Runs one server of a replicated key/value store. The store works as long as a majority of its
 /// servers is up.
@@ -22,16 +19,13 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    real_server::main(run)
+    server_process::main(run)
 }
 
 async fn run(Arguments { settings, log_bytes_max }: Arguments) -> anyhow::Result<()> {
     let mut process = ServerProcess::take(settings, "kv").await?;
-    let peers = process.peers.iter().map(End::client).collect();
-    let server = KvServer::start(peers, process.me, process.persister.clone(), Some(log_bytes_max));
-    server.rsm().enforce_store_limit();
-    let services = process.with_status(server.services(), server.raft())?;
-    let store = KvStore::new(server.raft().clone(), &services, process.peers.clone());
-    process.open_redis(server.raft(), store)?;
-    process.serve(services, server.raft()).await
+    let (peers, me, persister) = process.raft_arguments();
+    let server = KvServer::on_storage(peers, me, persister, Some(log_bytes_max));
+    process.open_redis(server.raft(), KvStore::new(&server, process.peers.clone()))?;
+    process.serve(server.services(), server.raft()).await
 }

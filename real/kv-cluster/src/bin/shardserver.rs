@@ -3,13 +3,10 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use kvraft::real_server::{self, ServerProcess, Settings};
+use server_process::{ServerProcess, Settings};
+use kv_cluster::{group::{GroupServer, Registration, Router, Transfers, delete_leftover_shards}, ShardStore};
 use labrpc::End;
 use shardctrler::{Gid, NO_GROUP};
-use shardkv::{
-    ShardKvServer,
-    real_server::{Registration, Router, ShardStore, Transfers, delete_leftover_shards},
-};
 
 /// Runs one server of a group, which serves the shards that the controller assigns to it. Add a new
 /// group with `kvctl join`.
@@ -20,7 +17,7 @@ struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(Gid).range(NO_GROUP + 1..))]
     gid: Gid,
     /// The addresses of the controller's servers: HOST:PORT,HOST:PORT,…
-    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, value_parser = real_server::address)]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, value_parser = server_process::address)]
     controller: Vec<String>,
     /// The log size, in bytes, at which the log is replaced by a snapshot (the labs' maxraftstate)
     #[arg(long, value_name = "BYTES", default_value_t = 64 << 20)]
@@ -30,7 +27,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    real_server::main(run)
+    server_process::main(run)
 }
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {

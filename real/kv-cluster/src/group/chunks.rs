@@ -7,22 +7,13 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use kvraft::{StateMachine, clerk::Group, kv::Command, session::Request};
 use labgob::{DecodeError, Decoder, Tag};
-use labrpc::{ClientEnd, Service};
 use serde::{Deserialize, Serialize};
-use tarpc::{
-    client::RpcError,
-    context::{self, Context},
-    server::Serve,
-};
+use shardkv::{HandOver, SHARD};
 
-use crate::{
-    Departure, HandOver, Refusal, SHARD, Shard, ShardKv, ShardKvServer,
-    directory::ServerRpcClient,
-    rpc,
-    shared::Shared,
-    transport::{SingleMessageTransport, Transport},
+use super::{
+    Shard,
+    splitting::{add_chunk, select_chunk},
 };
 
 /// The type tag of a chunk.
@@ -45,8 +36,8 @@ pub struct Chunk {
 impl Chunk {
     /// Encodes the chunk with this number. Returns `None` if the shard is small enough to be sent
     /// in one message.
-    fn encode(of: HandOver, shard: &Shard, number: u64) -> Option<Bytes> {
-        let (contents, next) = shard.piece(number);
+    pub(super) fn encode(of: HandOver, shard: &Shard, number: u64) -> Option<Bytes> {
+        let (contents, next) = select_chunk(shard, number);
         if number == 0 && next.is_none() {
             return None;
         }
@@ -87,7 +78,7 @@ impl ChunkedTransport {
     }
 
     /// Returns the number of the next chunk to request, or `None` if no chunk has arrived yet.
-    fn next_chunk(&self, id: HandOver) -> Option<u64> {
+    pub(super) fn next_chunk(&self, id: HandOver) -> Option<u64> {
         self.0.get(&id).filter(|shard| shard.of == id).map(|shard| shard.next)
     }
 
@@ -97,29 +88,23 @@ impl ChunkedTransport {
         let incomplete = self.0.get(&id).filter(|shard| shard.of == chunk.of);
         incomplete.map_or(0, |shard| shard.next) == chunk.number
     }
-}
 
-impl Transport for ChunkedTransport {
-    /// Encodes the first chunk of a large shard, or all of a small one.
-    fn encode(id: HandOver, shard: &Shard) -> Bytes {
-        Chunk::encode(id, shard, 0).unwrap_or_else(|| SingleMessageTransport::encode(id, shard))
+    /// Returns whether `contents` is a whole shard, or the chunk that is needed next.
+    pub(super) fn expects(&self, id: HandOver, contents: &[u8]) -> bool {
+        CHUNK_TAG.decode(contents).ok().is_none_or(|chunk| self.is_expected_chunk(id, &chunk))
     }
 
-    async fn pull(
-        destination: &Shared,
-        id: HandOver,
-        source: &mut Group<ServerRpcClient>,
-    ) -> Option<Bytes> {
-        let number = destination.rsm.inspect(|group| group.transport.next_chunk(id));
-        source.ask_all(|server| pull_chunk(server, id, number)).await
+    /// Encodes the first chunk of a large shard, or all of a small one.
+    pub(super) fn encode(id: HandOver, shard: &Shard) -> Bytes {
+        Chunk::encode(id, shard, 0).unwrap_or_else(|| SHARD.encode(shard).expect("a shard can be encoded").into())
     }
 
     /// Adds the received data, and returns the shard if it is complete now. Ignores a chunk that is
     /// a duplicate or out of order.
-    fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
+    pub(super) fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
         let Ok(chunk) = CHUNK_TAG.decode::<Chunk>(contents) else {
             self.0.remove(&id);
-            return SingleMessageTransport.receive(id, contents);
+            return Some(SHARD.decode(contents).expect("the source group sent an encoded shard"));
         };
         if !self.is_expected_chunk(id, &chunk) {
             return None;
@@ -127,103 +112,25 @@ impl Transport for ChunkedTransport {
         let Chunk { of, next, contents, .. } = chunk;
         let earlier = self.0.remove(&id).filter(|shard| shard.of == of);
         let mut shard = earlier.map_or_else(Shard::default, |shard| shard.contents);
-        shard.add(contents);
+        add_chunk(&mut shard, contents);
         let Some(next) = next else { return Some(shard) };
         self.0.insert(id, IncompleteShard { of, next, contents: shard });
         None
     }
 
-    /// Sends a client's request to a group. A large request goes only to a server that has just
-    /// answered a small probe.
-    async fn send<E, F>(
-        group: &mut Group<ServerRpcClient>,
-        request: &Request<Command>,
-        attempt: impl Fn(ServerRpcClient, Request<Command>) -> F,
-    ) -> Option<Result<String, E>>
-    where
-        F: Future<Output = Result<Option<Result<String, E>>, RpcError>>,
-    {
-        let Some(probe) = request.probe() else {
-            return SingleMessageTransport::send(group, request, attempt).await;
-        };
-        if let Err(refusal) = SingleMessageTransport::send(group, &probe, &attempt).await? {
-            return Some(Err(refusal));
-        }
-        group.ask_last(request, |server| attempt(server, request.clone())).await
-    }
-
-    fn add_services(server: &ShardKvServer, services: labrpc::Server) -> labrpc::Server {
-        let server = server.clone();
-        services.with(Service::new("ShardPieceService", move |ctx, request| {
-            ShardPieceService::serve(server.clone()).serve(ctx, request)
-        }))
-    }
-
     /// Writes nothing if no shard is incomplete, so that older releases can read the snapshot.
-    fn snapshot(&self, out: &mut Vec<u8>) {
+    pub(super) fn snapshot(&self, out: &mut Vec<u8>) {
         if !self.0.is_empty() {
             INCOMPLETE_SHARDS_TAG.encode_into(self, out).expect("shards can be encoded");
         }
     }
 
-    fn restore(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+    /// Reads what `snapshot` has written.
+    pub(super) fn restore(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         if from.is_empty() {
             Ok(ChunkedTransport::default())
         } else {
             from.get_tagged(INCOMPLETE_SHARDS_TAG)
         }
     }
-
-    fn bytes(&self) -> usize {
-        self.shards().filter_map(Shard::bytes).sum()
-    }
-}
-
-impl ShardKv {
-    /// Returns whether an arriving shard needs `contents`, which is a chunk or a whole shard.
-    pub(super) fn needs_shard_data(&self, id: HandOver, contents: &[u8]) -> bool {
-        let is_awaited = self.arrivals().get(&id).is_some_and(|arrival| !arrival.installed);
-        is_awaited
-            && CHUNK_TAG
-                .decode(contents)
-                .ok()
-                .is_none_or(|chunk| self.transport.is_expected_chunk(id, &chunk))
-    }
-}
-
-/// The RPC for the later chunks of a large shard. The lab's `pull` returns the first chunk.
-#[tarpc::service]
-pub trait ShardPieceService {
-    /// Returns one chunk of a departing shard. Any server of the group may answer, because the data
-    /// is frozen and all servers divide it into the same chunks.
-    async fn piece(id: HandOver, number: u64) -> Result<Bytes, Refusal>;
-}
-
-/// An endpoint for requesting chunks from one server.
-pub type ShardPieceEnd = ClientEnd<ShardPieceServiceRequest, ShardPieceServiceResponse>;
-
-impl ShardPieceService for ShardKvServer {
-    async fn piece(self, _: Context, id: HandOver, number: u64) -> Result<Bytes, Refusal> {
-        let departing = self.rsm().inspect(|group| group.departures().get(&id).cloned());
-        let Some(Departure::Ready(contents)) = departing else { return Err(Refusal::NotReady) };
-        Chunk::encode(id, &contents, number).ok_or(Refusal::NotReady)
-    }
-}
-
-/// Asks one server for the chunk with this number, or else for the start of the shard. Data that
-/// cannot be decoded counts as a refusal, because in the log it would stop every server.
-async fn pull_chunk(
-    server: ServerRpcClient,
-    id: HandOver,
-    number: Option<u64>,
-) -> Result<Option<Bytes>, RpcError> {
-    let reply = match number {
-        Some(number) => {
-            let client = ShardPieceServiceClient::from(rpc::untyped_endpoint(&server).client());
-            client.piece(context::current(), id, number).await?
-        }
-        None => server.pull(context::current(), id).await?,
-    };
-    let warn = |error: &_| tracing::warn!("cannot decode the data of shard {}: {error}", id.shard);
-    Ok(reply.ok().filter(|contents| next_piece(contents).inspect_err(warn).is_ok()))
 }

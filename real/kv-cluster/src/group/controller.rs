@@ -11,7 +11,7 @@ use shardctrler::{Command, ShardCtrler};
 
 /// Wraps an endpoint of the controller for a clerk inside a server. A clerk panics if a reply
 /// cannot be decoded or a query is refused, so this endpoint makes it try the next server.
-pub(super) fn checked_controller(server: &End) -> End {
+pub(crate) fn checked_controller(server: &End) -> End {
     let server: ServiceEnd<ShardCtrler> = server.client();
     let service = Service::new("Rsm", move |context, request: Request<Command>| {
         let (server, is_query) = (server.clone(), matches!(request.command, Command::Query { .. }));

@@ -5,13 +5,14 @@
 
 use std::time::Duration;
 
-use kvraft::{clerk::Group, real_server::status};
+use kvraft::clerk::Group;
+use server_process::status;
+use shardkv::HandOver;
 use labrpc::End;
 use shardctrler::Config;
 use tarpc::context;
 
-use super::{Directory, TransferEnd, TransferServiceClient};
-use crate::{Command, Departure, HandOver, ShardKv, ShardKvServer};
+use super::{Command, Departure, Directory, GroupServer, ShardKv, TransferEnd, TransferServiceClient};
 
 /// How long a shard waits to be fetched before its owner is asked whether it has the shard already.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -26,15 +27,15 @@ const ROUNDS_MAX: usize = 7;
 ///
 /// # Cancel safety
 /// If the future is dropped, a deletion that it has submitted may still be applied, which is safe.
-pub async fn delete_leftover_shards(server: ShardKvServer, directory: Directory) {
+pub async fn delete_leftover_shards(server: GroupServer, directory: Directory) {
     loop {
-        let earlier = server.rsm().inspect(ready_departures);
+        let earlier = server.inspect(ready_departures);
         tokio::time::sleep(CHECK_INTERVAL).await;
         let (now, config) =
-            server.rsm().inspect(|group| (ready_departures(group), group.config().clone()));
+            server.inspect(|group| (ready_departures(group), group.config().clone()));
         for id in now {
             if earlier.contains(&id)
-                && server.shared.is_leader()
+                && server.raft().get_state().1
                 && has_reached_owner(id, &config, &directory).await
                 && server.rsm().submit(Command::Delete(id)).await.is_ok()
             {
@@ -84,14 +85,12 @@ async fn has_reached_owner(id: HandOver, config: &Config, directory: &Directory)
 mod tests {
     use std::sync::Arc;
 
-    use kvraft::real_server::status::{ServerStatus, StatusServiceRequest, StatusServiceResponse};
+    use server_process::status::{ServerStatus, StatusServiceRequest, StatusServiceResponse};
     use labrpc::{Server, Service};
 
     use super::*;
-    use crate::{
-        SHARD, Shard,
-        real_server::transfers::tests::{OTHER, OWN, leader, reconfigure},
-    };
+    use crate::group::{Shard, transfers::tests::{OTHER, OWN, leader, reconfigure}};
+    use shardkv::SHARD;
 
     /// The shard leaves its source in configuration 1, and passes through another group.
     #[tokio::test(start_paused = true)]
@@ -100,7 +99,7 @@ mod tests {
         for (num, gid) in [(1, OTHER), (2, OWN), (3, OWN)] {
             reconfigure(&owner, num, gid).await.expect("the server is the leader");
         }
-        let config = owner.server().rsm().inspect(|group| group.config().clone());
+        let config = owner.server().inspect(|group| group.config().clone());
         let is_confirmed_by = async |gid| {
             let status =
                 Service::new("StatusService", move |_, _: StatusServiceRequest| async move {

@@ -1,13 +1,92 @@
-//! Describes how the commands of a group affect the size limit of its store.
+//! The lab's state machine of a group, together with the shards that have arrived only in part.
 
-use kvraft::real_server::{Growth, LimitedStore};
+use std::sync::Arc;
 
-use crate::{
-    Departure, Shard, ShardKv,
-    machine::{Command, Status},
-};
+use kvraft::StateMachine;
+use kvraft_durable::{Call, DurableMachine, Growth};
+use labgob::{DecodeError, Decoder, Tag};
+use shardctrler::Gid;
+use shardkv::{HandOver, Output, Status, key2shard};
 
-impl LimitedStore for ShardKv {
+use super::{ChunkedTransport, Command, Departure, Shard, ShardKv};
+
+/// The replicated state of a real group.
+#[derive(Clone, Debug)]
+pub struct GroupMachine {
+    pub(super) lab: ShardKv,
+    pub(super) incomplete: ChunkedTransport,
+}
+
+impl GroupMachine {
+    /// Creates a group that has not applied any configuration yet.
+    pub fn new(gid: Gid) -> Self {
+        GroupMachine { lab: ShardKv::for_store(gid), incomplete: ChunkedTransport::default() }
+    }
+
+    /// Returns the state without the incomplete shards.
+    pub fn lab(&self) -> &ShardKv {
+        &self.lab
+    }
+
+    /// Returns whether the group is waiting for the data of this transfer.
+    pub(super) fn awaits(&self, id: HandOver) -> bool {
+        self.lab.arrivals().get(&id).is_some_and(|arrival| !arrival.installed)
+    }
+
+    /// Returns all shard data that the group stores, including that of unfinished transfers.
+    fn stored_shards(&self) -> impl Iterator<Item = &Shard> {
+        let owned = self.lab.shards().iter().filter_map(|status| match status {
+            Status::Serving(shard) | Status::Parked(shard) => Some(shard),
+            Status::Absent | Status::Arriving => None,
+        });
+        let departing = self.lab.departures().values().filter_map(|departure| match departure {
+            Departure::Ready(shard) => Some(&**shard),
+            Departure::Expected => None,
+        });
+        owned.chain(departing).chain(self.incomplete.shards())
+    }
+}
+
+impl StateMachine for GroupMachine {
+    const ENTRY: Option<Tag> = ShardKv::ENTRY;
+
+    type Command = Command;
+    type Output = Output;
+
+    fn apply(&mut self, command: Command) -> Output {
+        let Command::Install { id, contents } = command else { return self.lab.apply(command) };
+        if self.awaits(id)
+            && let Some(shard) = self.incomplete.receive(id, &contents)
+        {
+            self.lab.install(id, shard);
+        }
+        Output::Done
+    }
+
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        self.lab.snapshot(out);
+        self.incomplete.snapshot(out);
+    }
+
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        self.lab.restore(from)?;
+        self.incomplete = ChunkedTransport::restore(from)?;
+        Ok(())
+    }
+}
+
+impl DurableMachine for GroupMachine {
+    const HAS_FROZEN_FORMAT: bool = true;
+    const ENFORCES_LIMIT: bool = true;
+
+    fn copy(&self) -> Option<Self> {
+        Some(self.clone())
+    }
+
+    fn bytes(&self) -> Option<usize> {
+        self.stored_shards().map(Shard::bytes).sum()
+    }
+
     fn growth(command: &Command) -> Growth {
         match command {
             Command::Client(request) => Shard::growth(request),
@@ -22,14 +101,32 @@ impl LimitedStore for ShardKv {
     }
 
     fn session_bytes(&self) -> usize {
-        let owned = self.shards().iter().filter_map(|status| match status {
+        self.stored_shards().map(Shard::session_bytes).sum()
+    }
+
+    fn stored_replies(&mut self) -> Vec<(Call, &mut String)> {
+        let (shards, departures) = self.lab.data_mut();
+        let owned = shards.iter_mut().filter_map(|status| match status {
             Status::Serving(shard) | Status::Parked(shard) => Some(shard),
             Status::Absent | Status::Arriving => None,
         });
-        let departing = self.departures().values().filter_map(|departure| match departure {
-            Departure::Ready(shard) => Some(&**shard),
+        let leaving = departures.values_mut().filter_map(|departure| match departure {
+            Departure::Ready(shard) => Some(Arc::make_mut(shard)),
             Departure::Expected => None,
         });
-        owned.chain(departing).chain(self.transport.shards()).map(Shard::session_bytes).sum()
+        owned.chain(leaving).flat_map(Shard::stored_replies).collect()
+    }
+
+    fn stored_output(&self, command: &Command) -> Option<Output> {
+        let Command::Client(request) = command else { return None };
+        let Status::Serving(shard) = &self.lab.shards()[key2shard(request.command.key())] else {
+            return None;
+        };
+        shard.stored_output(request).map(Output::Answer)
+    }
+
+    fn call(command: &Command) -> Option<Call> {
+        let Command::Client(request) = command else { return None };
+        Shard::call(request)
     }
 }

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use kvraft::{
     clerk::{Group, ROUND_PAUSE},
-    real_server::registration::{Application, RegistryEnd, RegistryServiceClient},
     service::{Reply, ServiceEnd},
     session::Request,
 };
@@ -17,8 +16,10 @@ use shardctrler::{Command, Gid, ShardCtrler};
 use tarpc::context;
 use tokio::sync::watch;
 
-use super::controller::checked_controller;
-use crate::{HandOver, ShardKvServer};
+use server_process::registration::{Application, RegistryEnd, RegistryServiceClient};
+use shardkv::HandOver;
+
+use super::{GroupServer, controller::checked_controller};
 
 /// One server's registration of its group with the controller.
 pub struct Registration {
@@ -71,15 +72,15 @@ impl Registration {
     /// harmless.
     pub async fn register_server(
         &self,
-        server: &ShardKvServer,
+        server: &GroupServer,
         accepts_loss: bool,
     ) -> anyhow::Result<()> {
         let (gid, id) = (self.gid, server.raft().group_id().await);
-        let has_data = || server.rsm().inspect(|group| group.config().num > 0);
+        let has_data = || server.inspect(|group| group.config().num > 0);
         // A server that sees no data may only be behind. Once a command that it has submitted is
         // applied, so is every earlier entry, and the group really has none. The command deletes a
         // transfer of configuration 0, which has no transfers, so it changes nothing.
-        let no_op = crate::Command::Delete(HandOver { shard: 0, num: 0 });
+        let no_op = super::Command::Delete(HandOver { shard: 0, num: 0 });
         while !has_data() && server.rsm().submit(no_op.clone()).await.is_err() {
             tokio::time::sleep(ROUND_PAUSE).await;
         }

@@ -12,12 +12,8 @@ use std::{
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use kvraft::{
-    clerk::ROUND_PAUSE,
-    real_server::registration::{
-        ControllerView, MembershipService, MembershipServiceClient, RegistryServiceClient,
-    },
-};
+use kvraft::clerk::ROUND_PAUSE;
+use server_process::registration::{ControllerView, MembershipService, MembershipServiceClient, RegistryServiceClient};
 use labrpc::{End, Service, tcp::Party};
 use shardctrler::Gid;
 use tarpc::{

@@ -3,22 +3,20 @@
 
 use std::collections::BTreeMap;
 
-use super::values::BUCKETS;
-use crate::{
-    kv::Kv,
-    session::{ClientId, ExactlyOnce, Sessions},
-};
+use kvraft::session::ClientId;
+
+use super::Shard;
+use crate::{Kv, values::BUCKETS};
 
 /// The approximate size of a chunk. A chunk is larger if it contains a value that exceeds this
 /// size.
 const CHUNK_BYTES: usize = 1 << 20;
 
-impl ExactlyOnce<Kv> {
     /// Returns the chunk with number `first`, and the number of the next chunk if there is one. The
     /// first chunk has number 0. All servers divide the same data in the same way, so each chunk
     /// may come from a different server.
-    pub fn piece(&self, first: u64) -> (Self, Option<u64>) {
-        let (values, clients) = (&self.machine.values, &self.sessions.last);
+    pub(super) fn select_chunk(shard: &Shard, first: u64) -> (Shard, Option<u64>) {
+        let (values, clients) = (&shard.machine().values, &shard.sessions().last);
         let mut answers = BTreeMap::<u64, usize>::new();
         for (client, (_, answer)) in clients {
             *answers.entry(client % BUCKETS).or_default() +=
@@ -32,43 +30,45 @@ impl ExactlyOnce<Kv> {
         });
         let numbers = first..next.unwrap_or(BUCKETS);
         let selected = clients.iter().filter(|(client, _)| numbers.contains(&(*client % BUCKETS)));
-        let sessions =
-            Sessions { last: selected.map(|(client, last)| (*client, last.clone())).collect() };
-        (ExactlyOnce { machine: Kv { values: values.select_buckets(numbers) }, sessions }, next)
+        let sessions = selected.map(|(client, last)| (*client, last.clone())).collect();
+        let mut chunk = Shard::new(Kv { values: values.select_buckets(numbers) });
+        chunk.parts_mut().1.last = sessions;
+        (chunk, next)
     }
 
-    /// Adds the keys and sessions of the chunk `piece` to this state.
-    pub fn add(&mut self, piece: Self) {
-        for (key, value) in piece.machine.values.iter() {
-            self.machine.values.insert(key, value);
+    /// Adds the keys and sessions of `chunk` to `shard`.
+    pub(super) fn add_chunk(shard: &mut Shard, mut chunk: Shard) {
+        let (kv, sessions) = shard.parts_mut();
+        for (key, value) in chunk.machine().values.iter() {
+            kv.values.insert(key, value);
         }
-        self.sessions.last.extend(piece.sessions.last);
+        sessions.last.extend(chunk.parts_mut().1.last.drain());
     }
-}
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{StateMachine, kv::Command, session::Request};
+    use crate::Command;
+    use kvraft::{StateMachine, session::Request};
 
     /// The chunks contain every key and session exactly once. No chunk is large, even if some
     /// values and stored replies are.
     #[test]
     fn the_chunks_add_up_to_the_whole_state() {
-        let (mut whole, long) = (ExactlyOnce::new(Kv::default()), "v".repeat(CHUNK_BYTES / 4));
+        let (mut whole, long) = (Shard::default(), "v".repeat(CHUNK_BYTES / 4));
         for number in 0..1000_u64 {
             let (client, is_long) = (number.wrapping_mul(0x9E37_79B9_7F4A_7C15), number % 100 == 0);
             let value = if is_long { &long } else { "short" };
             let command = Command::Put { key: number.to_string(), value: value.into() };
             whole.apply(Request { client, serial: 1, command });
-            whole.sessions.remember(!client, 1, is_long.then(|| long.clone()));
+            whole.parts_mut().1.remember(!client, 1, is_long.then(|| long.clone()));
         }
-        let (mut copy, mut next, mut pieces) = (ExactlyOnce::new(Kv::default()), Some(0), 0);
+        let (mut copy, mut next, mut pieces) = (Shard::default(), Some(0), 0);
         while let Some(first) = next {
             let piece;
-            (piece, next) = whole.piece(first);
+            (piece, next) = select_chunk(&whole, first);
             assert!(labgob::encoded_len(&piece).expect("it can be encoded") < 2 * CHUNK_BYTES);
-            copy.add(piece);
+            add_chunk(&mut copy, piece);
             pieces += 1;
         }
         assert!(copy == whole && (4..=6).contains(&pieces), "{pieces} pieces");

@@ -13,11 +13,9 @@ use serde::{Deserialize, Serialize};
 use tarpc::{context::Context, server::Serve};
 use tokio::time::Instant;
 
-use crate::{
-    Command, Departure, HandOver, Refusal, ShardKv, ShardKvServer,
-    real_server::chunks::{ChunkedTransport, next_piece},
-    transport::Transport,
-};
+use shardkv::{HandOver, Refusal};
+
+use super::{ChunkedTransport, Command, Departure, GroupMachine, GroupServer, next_piece};
 
 /// How often to check for new transfers. This is the precision of their reported age.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -58,7 +56,7 @@ type TransferFirstSeenTimes = BTreeMap<(HandOver, bool), Instant>;
 /// One server's implementation of [`TransferService`].
 #[derive(Clone)]
 pub struct Transfers {
-    server: ShardKvServer,
+    server: GroupServer,
     first_seen: Arc<Mutex<TransferFirstSeenTimes>>,
     /// A lock that is held while `bring` runs, so that its calls do not overlap.
     bring_lock: Arc<tokio::sync::Mutex<()>>,
@@ -66,7 +64,7 @@ pub struct Transfers {
 
 impl Transfers {
     /// Starts tracking the transfers of `server`.
-    pub fn of(server: ShardKvServer) -> Transfers {
+    pub fn of(server: GroupServer) -> Transfers {
         let transfers =
             Transfers { server, first_seen: Arc::default(), bring_lock: Arc::default() };
         let tracker = transfers.clone();
@@ -89,7 +87,7 @@ impl Transfers {
 
     /// Returns the unfinished transfers, each with the time at which it was first seen.
     fn refresh_unfinished_transfers(&self) -> TransferFirstSeenTimes {
-        let now = self.server.rsm().inspect(|group| {
+        let now = self.server.inspect(|group| {
             let arrivals = group.arrivals().iter().filter(|(_, arrival)| !arrival.installed);
             let is_here = |departure: &Departure| matches!(departure, Departure::Ready(_));
             let departures = group.departures().iter().filter(|(_, departure)| is_here(departure));
@@ -114,12 +112,12 @@ impl Transfers {
     async fn read_state_for_transfer<T>(
         &self,
         id: HandOver,
-        ask: impl FnOnce(&ShardKv) -> T,
+        ask: impl FnOnce(&GroupMachine) -> T,
     ) -> Result<T, Refusal> {
         // Configuration 0 has no transfers, so this command is a no-op that goes through the log.
         let barrier = Command::Delete(HandOver { num: 0, ..id });
         self.submit(barrier).await?;
-        let knows = |group: &ShardKv| (group.config().num >= id.num).then(|| ask(group));
+        let knows = |group: &GroupMachine| (group.lab.config().num >= id.num).then(|| ask(group));
         self.server.rsm().inspect(knows).ok_or(Refusal::NotReady)
     }
 
@@ -139,15 +137,13 @@ impl TransferService for Transfers {
     }
 
     async fn awaits(self, _: Context, id: HandOver) -> Result<bool, Refusal> {
-        self.read_state_for_transfer(id, |group| {
-            group.arrivals().get(&id).is_some_and(|arrival| !arrival.installed)
-        })
+        self.read_state_for_transfer(id, |group| group.awaits(id))
         .await
     }
 
     async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
         let contents = match self
-            .read_state_for_transfer(id, |group| group.departures().get(&id).cloned())
+            .read_state_for_transfer(id, |group| group.lab.departures().get(&id).cloned())
             .await?
         {
             // This group has not yet received the data from the shard's previous owner.
@@ -165,7 +161,8 @@ impl TransferService for Transfers {
         // first attempt may still be replicating.
         let _guard = self.bring_lock.lock().await;
         // A group that has not reached this transfer's configuration would ignore the data.
-        if self.read_state_for_transfer(id, |group| group.needs_shard_data(id, &contents)).await? {
+        let needs = |group: &GroupMachine| group.awaits(id) && group.incomplete.expects(id, &contents);
+        if self.read_state_for_transfer(id, needs).await? {
             self.submit(Command::Install { id, contents }).await?;
         }
         if next.is_none() {
@@ -176,7 +173,7 @@ impl TransferService for Transfers {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use std::collections::BTreeMap;
 
     use kvraft::NotLeader;
@@ -186,10 +183,11 @@ pub(super) mod tests {
     use tarpc::context::current;
 
     use super::*;
-    use crate::{Output, Place, SHARD, Shard};
+    use crate::group::{Shard, ShardKv};
+    use shardkv::{Output, Place, SHARD};
 
-    pub(in crate::real_server) const OWN: u64 = 100;
-    pub(in crate::real_server) const OTHER: u64 = 101;
+    pub(crate) const OWN: u64 = 100;
+    pub(crate) const OTHER: u64 = 101;
 
     /// Starts the first server of a group of this size. It can reach neither its peers nor a
     /// controller.
@@ -199,7 +197,7 @@ pub(super) mod tests {
         let peers = (0..servers).map(|name| end(name).client()).collect();
         let controller = vec![end(servers)];
         let make_end = Arc::new(move |name: &str| net.make_end(format!("to {name}")));
-        Transfers::of(ShardKvServer::start(Place {
+        Transfers::of(GroupServer::on_storage(Place {
             peers,
             me: 0,
             persister: Persister::new(),
@@ -211,21 +209,21 @@ pub(super) mod tests {
     }
 
     /// Starts a group of one server, and waits until that server is the leader.
-    pub(in crate::real_server) async fn leader() -> Transfers {
+    pub(crate) async fn leader() -> Transfers {
         let group = start_isolated_server(1);
-        let mut state = group.server.rsm().raft().watch_state();
+        let mut state = group.server.raft().lab().watch_state();
         state.wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
         group
     }
 
     impl Transfers {
-        pub(in crate::real_server) fn server(&self) -> &ShardKvServer {
+        pub(crate) fn server(&self) -> &GroupServer {
             &self.server
         }
     }
 
     /// Applies configuration `num`, which assigns all shards to group `gid`.
-    pub(in crate::real_server) async fn reconfigure(
+    pub(crate) async fn reconfigure(
         group: &Transfers,
         num: u64,
         gid: u64,
@@ -288,7 +286,7 @@ pub(super) mod tests {
         assert_eq!(group.clone().awaits(current(), arrival).await, Ok(false));
         let is_settled = |group: &ShardKv| !group.arrivals().contains_key(&arrival);
         assert!(
-            group.server.rsm().inspect(is_settled),
+            group.server.inspect(is_settled),
             "the transfer must be complete, or the group would keep calling the lost source group"
         );
         assert_eq!(group.clone().contents(current(), departure).await, Ok(Some(contents)));

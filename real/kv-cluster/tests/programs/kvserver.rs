@@ -10,12 +10,10 @@ use std::{
 };
 
 use clap::Parser;
-use kvraft::{
-    KvServer,
-    real_server::{CLUSTER, KvStore, ServerProcess, Settings, founding::found_group, status},
-};
-use labrpc::{End, Latency, Network, tcp::Party};
+use kv_cluster::{KvServer, KvStore};
+use server_process::{CLUSTER, ServerProcess, Settings, founding::found_group, status};
 use raft::{Persister, Raft, apply_channel};
+use labrpc::{End, Latency, Network, tcp::Party};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,

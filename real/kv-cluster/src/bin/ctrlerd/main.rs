@@ -6,11 +6,8 @@ mod services;
 use std::process::ExitCode;
 
 use clap::Parser;
-use kvraft::{
-    Server,
-    real_server::{self, ServerProcess, Settings},
-};
-use labrpc::End;
+use kvraft_durable::DurableServer;
+use server_process::{ServerProcess, Settings};
 
 use crate::registry::ControllerWithGroupIds;
 
@@ -27,18 +24,12 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    real_server::main(run)
+    server_process::main(run)
 }
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
-    let process = ServerProcess::take(arguments.settings, real_server::CONTROLLER).await?;
-    let peers = process.peers.iter().map(End::client).collect();
-    let server = Server::<ControllerWithGroupIds>::start(
-        peers,
-        process.me,
-        process.persister.clone(),
-        Some(LOG_BYTES_MAX),
-    );
-    let services = process.with_status(services::all(&server), server.raft())?;
-    process.serve(services, server.raft()).await
+    let process = ServerProcess::take(arguments.settings, server_process::CONTROLLER).await?;
+    let (peers, me, persister) = process.raft_arguments();
+    let server = DurableServer::<ControllerWithGroupIds>::on_storage(peers, me, persister, Some(LOG_BYTES_MAX));
+    process.serve(services::all(&server), server.raft()).await
 }

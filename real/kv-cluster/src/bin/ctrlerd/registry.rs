@@ -7,10 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvraft::{
-    StateMachine,
-    real_server::registration::{AddressChanges, Application, ControllerView},
-};
+use kvraft::StateMachine;
+use server_process::registration::{AddressChanges, Application, ControllerView};
 use labgob::{DecodeError, Decoder, Tag};
 use serde::{Deserialize, Serialize};
 use shardctrler::{Command as LabCommand, Config, ConfigNum, Gid, NEWEST, Refusal, ShardCtrler};
@@ -181,6 +179,10 @@ impl ControllerWithGroupIds {
     }
 }
 
+impl DurableMachine for ControllerWithGroupIds {
+    const HAS_FROZEN_FORMAT: bool = true;
+}
+
 impl StateMachine for ControllerWithGroupIds {
     /// The serialization tag of log entries. It equals the tag of Lab 4A's controller, so that
     /// older logs stay readable.
@@ -188,7 +190,6 @@ impl StateMachine for ControllerWithGroupIds {
     /// The serialization tag of the session table in snapshots. It equals the tag of Lab 4A's
     /// controller, so that older snapshots stay readable.
     const SESSIONS: Option<Tag> = ShardCtrler::SESSIONS;
-    const HAS_FROZEN_FORMAT: bool = true;
 
     type Command = Command;
     type Output = Result<Config, Refusal>;

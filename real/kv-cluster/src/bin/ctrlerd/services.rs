@@ -2,23 +2,19 @@
 
 use std::sync::Arc;
 
-use kvraft::{
-    Server,
-    clerk::Identity,
-    real_server::registration::{Application, ControllerView, RegistryService},
-    service::{Reply, ServiceEnd},
-    session::Request,
-};
+use kvraft_durable::DurableServer;
+use kvraft::{clerk::Identity, service::{Reply, ServiceEnd}, session::Request};
+use server_process::registration::{Application, ControllerView, RegistryService};
 use labrpc::{End, Service};
 use shardctrler::{Gid, NEWEST};
 use tarpc::{context::Context, server::Serve};
 
 use crate::registry::{Command, ControllerWithGroupIds};
 
-/// Returns the services for clerks, groups, `kvctl` and Raft.
-pub(crate) fn all(server: &Server<ControllerWithGroupIds>) -> labrpc::Server {
+/// Returns the services for clerks, groups and `kvctl`.
+pub(crate) fn all(server: &DurableServer<ControllerWithGroupIds>) -> labrpc::Server {
     let handler = Handler { server: server.clone(), process: rand::random() };
-    labrpc::Server::new().with(clerk_service(server)).with(server.raft().service()).with(
+    labrpc::Server::new().with(clerk_service(server)).with(
         Service::new("RegistryService", move |context, request| {
             RegistryService::serve(handler.clone()).serve(context, request)
         }),
@@ -26,7 +22,7 @@ pub(crate) fn all(server: &Server<ControllerWithGroupIds>) -> labrpc::Server {
 }
 
 /// Returns the lab's service for clerks, except that a Join is logged as [`Command::JoinNew`].
-fn clerk_service(server: &Server<ControllerWithGroupIds>) -> Service {
+fn clerk_service(server: &DurableServer<ControllerWithGroupIds>) -> Service {
     let lab: ServiceEnd<ControllerWithGroupIds> = End::local(Arc::new(server.services())).client();
     Service::new("Rsm", move |context, mut request: Request<Command>| {
         if let Command::Join { servers } = request.command {
@@ -39,7 +35,7 @@ fn clerk_service(server: &Server<ControllerWithGroupIds>) -> Service {
 
 #[derive(Clone)]
 struct Handler {
-    server: Server<ControllerWithGroupIds>,
+    server: DurableServer<ControllerWithGroupIds>,
     process: u64,
 }
 

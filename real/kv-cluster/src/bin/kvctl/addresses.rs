@@ -1,15 +1,10 @@
 //! `kvctl readdress`, and the checks that a group's addresses lead to servers of this cluster.
 
 use futures::future::join_all;
-use kvraft::{
-    clerk::{Group, ROUND_PAUSE},
-    real_server::{
-        Usage,
-        registration::{RegistryEnd, RegistryServiceClient},
-    },
-};
+use kvraft::clerk::{Group, ROUND_PAUSE};
+use server_process::{Usage, registration::{RegistryEnd, RegistryServiceClient}};
+use kv_cluster::group::{Registration, Router};
 use shardctrler::Gid;
-use shardkv::real_server::{Registration, Router};
 use tarpc::context;
 
 use crate::{ConnectionArgs, preflight, probe};

@@ -10,7 +10,6 @@ use std::{
 
 use anyhow::Context;
 use clap::Args;
-use kvraft::real_server;
 use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Tls};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair,
@@ -23,7 +22,7 @@ const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
 #[derive(Args)]
 pub(crate) struct Arguments {
     /// The output folder; if it already contains a certificate authority, that authority is reused
-    #[arg(value_parser = real_server::paths())]
+    #[arg(value_parser = server_process::paths())]
     folder: PathBuf,
     /// The host names or IP addresses, as they appear in the servers' addresses; the certificate of
     /// a client may have any name
@@ -33,7 +32,7 @@ pub(crate) struct Arguments {
 
 /// Returns the name for a host's certificate, without any brackets or port.
 fn bare_host_name(host: &str) -> &str {
-    let is_address = host.parse::<IpAddr>().is_err() && real_server::address(host).is_ok();
+    let is_address = host.parse::<IpAddr>().is_err() && server_process::address(host).is_ok();
     let host = if is_address { host.rsplit_once(':').map_or(host, |(host, _)| host) } else { host };
     host.trim().trim_matches(['[', ']'])
 }

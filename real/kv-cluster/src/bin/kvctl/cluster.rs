@@ -12,13 +12,13 @@ use std::{
 use anyhow::Context;
 use clap::Args;
 use console::Style;
-use kvraft::real_server::{self, CLUSTER, founding::found_group};
+use server_process::{CLUSTER, founding::found_group};
+use raft::Persister;
 use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Party};
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
-use raft::Persister;
 use shardctrler::{Clerk, Gid};
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
@@ -46,7 +46,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(3..=4), default_value = "3")]
     lab: u8,
     /// The folder for the servers' data; a later run continues with the same data
-    #[arg(long, value_name = "FOLDER", default_value = DEFAULT_FOLDER, value_parser = real_server::paths())]
+    #[arg(long, value_name = "FOLDER", default_value = DEFAULT_FOLDER, value_parser = server_process::paths())]
     data: PathBuf,
     /// The local address on which the servers listen
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]

@@ -7,15 +7,10 @@ use std::{
 };
 
 use clap::Subcommand;
-use kvraft::{
-    KvClerk, kv,
-    real_server::{one_group::OneGroup, slot, text},
-};
+use kv_cluster::{KvClerk, Command, slot, text, AnyClerk, NO_GROUP_MESSAGE, stored_key};
+use server_process::one_group::OneGroup;
+use shardkv::key2shard;
 use serde_json::json;
-use shardkv::{
-    key2shard,
-    real_server::{AnyClerk, NO_GROUP_MESSAGE, stored_key},
-};
 
 use crate::ConnectionArgs;
 

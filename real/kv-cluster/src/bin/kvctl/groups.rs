@@ -4,13 +4,11 @@ use std::{collections::BTreeMap, future::ready};
 
 use clap::Subcommand;
 use futures::{StreamExt, stream::FuturesUnordered};
-use kvraft::{
-    clerk::ROUND_PAUSE,
-    real_server::{self, Usage, registration::Application},
-};
-use raft::GroupReport;
+use kvraft::clerk::ROUND_PAUSE;
+use server_process::{Usage, registration::Application};
+use raft_durable::GroupReport;
+use kv_cluster::group::Registration;
 use shardctrler::{Clerk, Config, Gid, NEWEST};
-use shardkv::real_server::Registration;
 
 use crate::{ConnectionArgs, addresses, history::ConfigCache, probe, recover, waiting};
 
@@ -22,7 +20,7 @@ pub(crate) enum Command {
         /// The number of the group
         gid: Gid,
         /// The addresses of its servers: HOST:PORT,HOST:PORT,…
-        #[arg(value_name = "SERVERS", value_delimiter = ',', required = true, value_parser = real_server::address)]
+        #[arg(value_name = "SERVERS", value_delimiter = ',', required = true, value_parser = server_process::address)]
         addresses: Vec<String>,
     },
     /// Remove groups, and move their shards to the remaining groups
@@ -42,7 +40,7 @@ pub(crate) enum Command {
         /// The number of the group
         gid: Gid,
         /// The addresses of all its servers, in the order that `query` shows: HOST:PORT,HOST:PORT,…
-        #[arg(value_name = "SERVERS", value_delimiter = ',', required = true, value_parser = real_server::address)]
+        #[arg(value_name = "SERVERS", value_delimiter = ',', required = true, value_parser = server_process::address)]
         addresses: Vec<String>,
     },
     /// Start a shard empty that `status` reports as lost; any other shard is refused
@@ -213,7 +211,7 @@ async fn remove_groups(
 /// Returns whether a group has servers but none has a valid address. Such a group can never have
 /// run.
 fn has_only_invalid_addresses(servers: &[String]) -> bool {
-    !servers.is_empty() && servers.iter().all(|server| real_server::address(server).is_err())
+    !servers.is_empty() && servers.iter().all(|server| server_process::address(server).is_err())
 }
 
 /// Returns the most recent addresses of a group, even if it has left.

@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kvraft::real_server::{
-    Usage,
-    founding::{self, FoundedPart, Founding},
-};
+use server_process::{Usage, founding::{self, FoundedPart, Founding}};
 use serde_json::json;
 
 use crate::{ConnectionArgs, probe};

@@ -16,13 +16,13 @@ mod waiting;
 use std::{io::ErrorKind, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{ArgMatches, Args, FromArgMatches, Parser, Subcommand, parser::ValueSource};
-use kvraft::real_server::{self, CLUSTER, Usage, one_group::OneGroup};
+use server_process::{CLUSTER, Usage, one_group::OneGroup};
+use kv_cluster::group::Router;
 use labrpc::{
     End, idle_timeout,
     tcp::{Party, Tls},
 };
 use serde::Serialize;
-use shardkv::real_server::Router;
 
 /// Queries and manages a cluster of Lab 3 (--servers) or Lab 4 (--controller).
 #[derive(Parser)]
@@ -41,19 +41,19 @@ struct ConnectionArgs {
     #[command(flatten)]
     explicit: ExplicitOptions,
     /// A TOML file whose keys are the names of these flags; a flag overrides the file
-    #[arg(long, global = true, value_name = "FILE", value_parser = real_server::paths())]
+    #[arg(long, global = true, value_name = "FILE", value_parser = server_process::paths())]
     config: Option<PathBuf>,
     /// The addresses of the servers of Lab 3: HOST:PORT,HOST:PORT,…
-    #[arg(long, global = true, value_name = "ADDRESSES", value_delimiter = ',', value_parser = real_server::address, env = "KV_SERVERS")]
+    #[arg(long, global = true, value_name = "ADDRESSES", value_delimiter = ',', value_parser = server_process::address, env = "KV_SERVERS")]
     servers: Vec<String>,
     /// The addresses of the controller's servers in Lab 4: HOST:PORT,HOST:PORT,…
-    #[arg(long, global = true, value_name = "ADDRESSES", value_delimiter = ',', value_parser = real_server::address, env = "KV_CONTROLLER")]
+    #[arg(long, global = true, value_name = "ADDRESSES", value_delimiter = ',', value_parser = server_process::address, env = "KV_CONTROLLER")]
     controller: Vec<String>,
     /// The name of the cluster
     #[arg(long, global = true, value_name = "NAME", default_value = CLUSTER, env = "KV_CLUSTER")]
     cluster: String,
     /// A folder with ca.pem, cert.pem and key.pem, like the one that the servers use
-    #[arg(long, global = true, value_name = "FOLDER", value_parser = real_server::paths(), env = "KV_TLS")]
+    #[arg(long, global = true, value_name = "FOLDER", value_parser = server_process::paths(), env = "KV_TLS")]
     tls: Option<PathBuf>,
     /// How long to wait for an answer, in seconds
     #[arg(long, global = true, value_name = "SECS", default_value = "10")]
@@ -85,7 +85,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    real_server::main(run)
+    server_process::main(run)
 }
 
 async fn run(Arguments { connection, command }: Arguments) -> anyhow::Result<()> {

@@ -3,7 +3,7 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use kvraft::real_server::Usage;
+use server_process::Usage;
 use labrpc::tcp::Party;
 use shardctrler::Gid;
 use tokio::time::Instant;

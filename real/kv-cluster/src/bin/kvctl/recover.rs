@@ -2,14 +2,9 @@
 
 use bytes::Bytes;
 use kvraft::clerk::{Group, ROUND_PAUSE};
+use shardkv::{HandOver, Refusal, SHARD};
+use kv_cluster::group::{ServerEnd, Shard, ShardKvServiceClient, Directory, ShardPieceEnd, ShardPieceServiceClient, TransferEnd, TransferServiceClient, next_piece};
 use shardctrler::{ConfigNum, Gid, N_SHARDS};
-use shardkv::{
-    HandOver, Refusal, SHARD, ServerEnd, Shard, ShardKvServiceClient,
-    real_server::{
-        Directory, ShardPieceEnd, ShardPieceServiceClient, TransferEnd, TransferServiceClient,
-        next_piece,
-    },
-};
 use tarpc::{client::RpcError, context};
 
 use crate::history::{ConfigCache, OwnershipPeriod};

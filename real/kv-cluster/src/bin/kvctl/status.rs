@@ -3,14 +3,11 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use futures::future::join_all;
-use kvraft::real_server::{
-    one_group::StrangerServiceClient,
-    status::{self, ServerStatus},
-};
+use server_process::{one_group::StrangerServiceClient, status::{self, ServerStatus}};
+use kv_cluster::group::Directory;
 use labrpc::End;
 use serde::Serialize;
 use shardctrler::{Clerk, NO_GROUP};
-use shardkv::real_server::Directory;
 use tarpc::context;
 
 use crate::{

@@ -3,14 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
-use kvraft::real_server::status;
+use server_process::status;
+use shardkv::HandOver;
+use kv_cluster::group::{Directory, Transfer, TransferServiceClient};
 use labrpc::End;
 use serde::Serialize;
 use shardctrler::{Config, Gid, N_SHARDS, NO_GROUP};
-use shardkv::{
-    HandOver,
-    real_server::{Directory, Transfer, TransferServiceClient},
-};
 use tarpc::context;
 
 use crate::{history::ConfigCache, probe, recover};

@@ -1,0 +1,44 @@
+//! A server of a group in Lab 4. It runs the lab's tasks and handlers on the real map and a disk.
+//!
+//! | file | job |
+//! | --- | --- |
+//! | `server` | connects the lab's server to the durable state machine and the real commands |
+//! | `machine` | adds the incomplete shards and the size limit to the lab's state machine |
+//! | `chunks`, `splitting` | move a large shard in chunks |
+//! | `controller`, `registration` | check the controller's replies, and register a group with it |
+//! | `directory`, `routing` | keep calls inside this cluster |
+//! | `transfers` | lets an operator inspect and complete shard transfers |
+//! | `leftovers` | deletes the copies of shards that no group will fetch |
+
+mod chunks;
+pub(crate) mod controller;
+mod directory;
+mod leftovers;
+mod machine;
+mod registration;
+mod routing;
+mod server;
+mod splitting;
+pub(crate) mod transfers;
+
+pub use chunks::{Chunk, ChunkedTransport, next_piece};
+pub use directory::Directory;
+pub use leftovers::delete_leftover_shards;
+pub use machine::GroupMachine;
+pub use registration::Registration;
+pub use routing::Router;
+pub use server::{
+    GroupServer, ServerEnd, ShardKvServiceClient, ShardPieceEnd, ShardPieceServiceClient,
+};
+pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClient, Transfers};
+
+use crate::Kv;
+
+/// An entry in a group's log.
+pub type Command = shardkv::Command<Kv>;
+/// The state of a transfer in the source group.
+pub type Departure = shardkv::Departure<Kv>;
+/// The keys, values and sessions of one shard.
+pub type Shard = shardkv::Shard<Kv>;
+/// The state of one group, without its incomplete shards.
+pub type ShardKv = shardkv::ShardKv<Kv>;
