@@ -269,7 +269,7 @@ fn the_file_encoding_does_not_change_the_verdict() {
     let latin = history.chars().map(|letter| letter as u8).collect::<Vec<_>>();
     let (code, _, complaints, _) = run_lab_check(latin, &[]);
     assert_eq!(code, Some(2));
-    assert_contains_all(&complaints, &["line 3: byte 0xE9 is not UTF-8; save the file as UTF-8"]);
+    assert_contains_all(&complaints, &["line 3: not UTF-8 text; save the file as"]);
     let lab = LabRunner::new();
     let file = fs::File::create(lab.folder.path().join("large.jsonl")).expect("a temporary folder");
     file.set_len(256_000_001).expect("a sparse file needs no disk space");

@@ -2,15 +2,15 @@
 //! written into the class list, and nothing else in the list changes.
 
 use std::{
-    fs::{self, File},
+    fs::File,
     io,
     path::{Path, PathBuf},
 };
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use itertools::Itertools;
-use plain_text::Encoding;
 use run_protocol::course::Edition;
 use runner::{exit::PASSED, output::print_line, select::most_similar_name};
 use xtask::assignment::Naming;
@@ -86,20 +86,19 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     reject_results_table(class)?;
     let _lock = lock_folder_of(class);
     let wrong = |why: &dyn std::fmt::Display| anyhow!(class_list_message(class, why));
-    // This read only enforces the size limit. The raw bytes are read next, so that the list is
-    // written back with its original line endings.
-    plain_text::read(class, BYTES_MAX).map_err(|error| wrong(&error))?;
-    let bytes = fs::read(class).map_err(|error| wrong(&error))?;
+    // The list is written back with its original encoding and line endings.
+    let bytes = plain_text::read_bytes(class, BYTES_MAX).map_err(|error| wrong(&error))?;
     let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
     let is_assignment = |name: &str| lab.map(|lab| lab.replace(' ', "").eq_ignore_ascii_case(name));
     let list = list::parse(&text, &is_assignment).map_err(|why| wrong(&why))?;
     let index = find_unique_student(&text, &list, student).map_err(|why| wrong(&why))?;
     let changed = with_points_and_reason(&text, &list, index, lab, *given, reason);
-    let (encoding, mark) = Encoding::of(&bytes);
-    let changed = match encoding {
-        Encoding::Utf8 => changed.into_bytes(),
-        Encoding::Utf16Le => changed.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        Encoding::Utf16Be => changed.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+    let (encoding, mark) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
+    // `encoding_rs` cannot write UTF-16.
+    let changed = match changed.encode_utf16() {
+        units if encoding == UTF_16LE => units.flat_map(u16::to_le_bytes).collect(),
+        units if encoding == UTF_16BE => units.flat_map(u16::to_be_bytes).collect(),
+        _ => changed.into_bytes(),
     };
     files::replace_keeping_permissions(class, &[&bytes[..mark], &changed].concat())
         .map_err(|error| wrong(&error))?;
@@ -217,6 +216,8 @@ fn to_csv_cell(value: &str, separator: u8) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     /// Runs `lab grade-accept` on a class list with these bytes. Returns the command's message or
