@@ -1,7 +1,5 @@
 //! Detects the format of a history file from its first characters.
 
-use std::{io, path::Path};
-
 use anyhow::{Result, anyhow, bail};
 use serde_json::value::RawValue;
 
@@ -19,11 +17,11 @@ pub(crate) enum Format {
 }
 
 /// The end of every message about an unsupported format.
-const SUPPORTED_FORMATS_HINT: &str = "`lab check` reads Jepsen and Maelstrom histories in EDN or JSON, and \
-    its own format, in which each line is a JSON object for one operation; \
-    `lab check --help` describes these formats";
+const SUPPORTED_FORMATS_HINT: &str = "`lab check` reads Jepsen and Maelstrom histories in EDN \
+    (history.edn) or JSON, and its own format, in which each line is a JSON object for one \
+    operation; `lab check --help` describes these formats";
 
-/// Returns the format of `text`, or a message that names the unsupported format.
+/// Returns the format of `text`, or a message that lists the supported formats.
 pub(crate) fn detect(text: &str) -> Result<Format> {
     let start = edn::skip_blanks(text);
     let element = start.strip_prefix(['[', '(']).map(edn::skip_blanks);
@@ -35,7 +33,7 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
         return Ok(Format::JepsenEdn);
     }
     if !first.starts_with('{') {
-        bail!("{}. {SUPPORTED_FORMATS_HINT}", describe_unsupported_format(text));
+        bail!("unknown format. {SUPPORTED_FORMATS_HINT}");
     }
     match (is_json_event(first), element) {
         (Some(true), _) | (None, Some(_)) => Ok(Format::JepsenJson),
@@ -69,39 +67,4 @@ fn is_json_event(text: &str) -> Option<bool> {
     let Fields(fields) = serde_json::from_str(object.get()).ok()?;
     let has = |name: &str| fields.iter().any(|(field, _)| field.eq_ignore_ascii_case(name));
     Some(!has("call") && (has("process") || has("f")))
-}
-
-/// Describes why the file at `path` cannot be read as text.
-pub(crate) fn describe_unreadable(path: &Path, error: &io::Error) -> String {
-    let is_jepsen =
-        path.extension().is_some_and(|extension| extension == "jepsen" || extension == "fressian");
-    if is_jepsen && error.kind() == io::ErrorKind::InvalidData {
-        return format!(
-            "this looks like Jepsen's binary format; use the history.edn of the same run. {SUPPORTED_FORMATS_HINT}"
-        );
-    }
-    error.to_string()
-}
-
-/// Returns an error message that says which unsupported format `text` seems to have.
-fn describe_unsupported_format(text: &str) -> String {
-    let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
-    if lines
-        .clone()
-        .take(1000)
-        .any(|(_, line)| line.split_whitespace().any(|word| word == ":invoke"))
-    {
-        return "this looks like Jepsen's log or history.txt; use the history.edn of the same run"
-            .to_owned();
-    }
-    let (number, line) = lines.next().unwrap_or_default();
-    let line = line.trim();
-    if line.starts_with('<') {
-        "this looks like HTML or XML".to_owned()
-    } else if !line.starts_with(['[', '(']) && line.matches([',', ';', '\t']).count() >= 2 {
-        "this looks like a table (CSV or TSV)".to_owned()
-    } else {
-        let start: String = line.chars().take(40).collect();
-        format!("line {number}: unknown format, starting with {start:?}")
-    }
 }

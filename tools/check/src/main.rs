@@ -77,8 +77,7 @@ fn run(args: &CheckArgs) -> u8 {
 }
 
 fn check_file(args: &CheckArgs) -> CheckResult {
-    let text = lines::read_file_or_stdin(&args.history)
-        .map_err(|error| anyhow!(format::describe_unreadable(&args.history, &error)))?;
+    let text = lines::read_file_or_stdin(&args.history)?;
     let format = format::detect(&text)?;
     if format == Format::Operations {
         return check_operations(args, &text);

@@ -322,27 +322,17 @@ fn the_error_for_an_invalid_history_gives_the_line_number() {
 }
 
 #[test]
-fn the_error_for_an_unsupported_format_names_that_format() {
+fn the_error_for_an_unsupported_format_refers_to_the_supported_ones() {
     /// The reference to the help that the error messages must contain.
     const HELP_REFERENCE: &str = "`lab check --help`";
     for (history, name) in [
-        ("0\t:invoke\t:read\tnil\n0\t:ok\t:read\t3\n", "history.txt"),
-        ("INFO  jepsen.util - 4\t:invoke\t:write\t2\n", "Jepsen's log"),
-        ("client,op,value\n1,read,5\n", "CSV"),
-        ("<html></html>", "HTML"),
+        ("0\t:invoke\t:read\tnil\n0\t:ok\t:read\t3\n", "history.edn"),
+        ("client,op,value\n1,read,5\n", "unknown format"),
         (r#"[{"client":1,"op":"read","call":1,"return":2}]"#, "JSON array"),
-        ("\nhello", "line 2: unknown format"),
         (r#"{"name":"not a history"}"#, "missing field `client`"),
     ] {
         assert_check_result(history, &[], 2, &[name, HELP_REFERENCE]);
     }
-    check_with_file_name(
-        "test.jepsen",
-        b"JEPSEN\0\0\0\x01\xff",
-        &[],
-        2,
-        &["binary format", HELP_REFERENCE],
-    );
 }
 
 #[test]
