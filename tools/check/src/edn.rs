@@ -10,7 +10,7 @@ use clojure_reader::{
 
 use super::{
     clojure,
-    json::{DEPTH_MAX, Json, Number},
+    json::{DEPTH_MAX, Json},
 };
 
 /// The size limit of one event. The parser needs many times the size of its input in memory.
@@ -147,7 +147,7 @@ fn qualify(name: &str, namespace: &str) -> String {
 fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
     check_depth(depth)?;
     let convert = |value| to_json(value, depth + 1);
-    let number = |text: String| Number::read(&text).map(Json::Number);
+    let number = |text: String| Json::parse_number(&text);
     Ok(match value {
         Edn::Nil => Json::Null,
         Edn::Bool(flag) => Json::Bool(*flag),

@@ -1,8 +1,9 @@
-//! Lossless JSON values. Numbers keep their exact value, whatever their length and notation.
+//! Lossless JSON values. Numbers keep their exact value, whatever their notation.
 
 use std::{collections::BTreeMap, fmt};
 
 use anyhow::{Result, anyhow, bail};
+use bigdecimal::{BigDecimal, ToPrimitive};
 use serde::{
     Deserialize, Deserializer,
     de::{MapAccess, Visitor},
@@ -11,25 +12,20 @@ use serde_json::value::RawValue;
 
 /// The maximum nesting depth of a value. Each level uses stack space.
 pub(crate) const DEPTH_MAX: usize = 100;
+/// The maximum length of a number, and the maximum magnitude of its exponent. Without them, parsing
+/// or printing one number could take hours.
+const NUMBER_DIGITS_MAX: u64 = 1000;
 
 /// A JSON value. Equality ignores notation and field order, so `1`, `1.0` and `10e-1` are equal.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Json {
     Null,
     Bool(bool),
-    Number(Number),
+    /// A number without trailing zeros in its fraction.
+    Number(BigDecimal),
     Text(String),
     List(Vec<Json>),
     Object(BTreeMap<String, Json>),
-}
-
-/// A number of arbitrary precision: `digits` times ten to the power of `exponent`.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Number {
-    is_negative: bool,
-    /// The decimal digits, without leading or trailing zeros. Empty if the number is zero.
-    digits: String,
-    exponent: i64,
 }
 
 /// The fields of an object in their original order, each with its unparsed value.
@@ -93,7 +89,7 @@ impl Json {
                 }
                 Json::Object(object)
             }
-            _ => Json::Number(Number::read(text)?),
+            _ => Json::parse_number(text)?,
         })
     }
 
@@ -115,62 +111,21 @@ impl Json {
     /// Returns the value as a `T`, if it is an integer that fits.
     pub(crate) fn as_integer<T: TryFrom<i128>>(&self) -> Option<T> {
         let Json::Number(number) = self else { return None };
-        number.as_integer()?.try_into().ok()
+        number.to_i128().filter(|_| number.is_integer())?.try_into().ok()
     }
-}
 
-impl Number {
     /// Parses a number in the syntax of JSON.
-    pub(crate) fn read(text: &str) -> Result<Self> {
-        let (is_negative, rest) = text.strip_prefix('-').map_or((false, text), |rest| (true, rest));
-        let (mantissa, exponent) = rest.split_once(['e', 'E']).unwrap_or((rest, "0"));
-        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-        let digits = format!("{whole}{fraction}");
-        let digits = digits.trim_start_matches('0');
-        let trimmed = digits.trim_end_matches('0');
-        if trimmed.is_empty() {
-            return Ok(Number { is_negative: false, digits: String::new(), exponent: 0 });
+    pub(crate) fn parse_number(text: &str) -> Result<Self> {
+        // Nearly all numbers are small integers, for which this is much faster.
+        if let Ok(integer) = text.parse::<i64>() {
+            return Ok(Json::Number(integer.into()));
         }
-        let moved = digits.len() as i64 - trimmed.len() as i64 - fraction.len() as i64;
-        let exponent =
-            exponent.parse::<i64>().ok().and_then(|exponent| exponent.checked_add(moved));
-        let exponent = exponent.ok_or_else(|| anyhow!("the exponent of {text} is too large"))?;
-        Ok(Number { is_negative, digits: trimmed.to_owned(), exponent })
-    }
-
-    /// Returns the number as an integer, or `None` if it has a fraction or is too large.
-    fn as_integer(&self) -> Option<i128> {
-        if self.digits.is_empty() {
-            return Some(0);
-        }
-        let power = 10_i128.checked_pow(u32::try_from(self.exponent).ok()?)?;
-        let size = self.digits.parse::<i128>().ok()?.checked_mul(power)?;
-        Some(if self.is_negative { -size } else { size })
-    }
-}
-
-impl fmt::Display for Number {
-    /// Formats the number canonically. Two texts are equal if and only if the numbers are.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        /// A number that would need more zeros than this is written with an exponent.
-        const ZEROS_WITHOUT_EXPONENT_MAX: i64 = 30;
-        let Number { is_negative, digits, exponent } = self;
-        if *is_negative {
-            f.write_str("-")?;
-        }
-        let whole = exponent.saturating_add(digits.len() as i64);
-        match exponent {
-            _ if digits.is_empty() => f.write_str("0"),
-            0..=ZEROS_WITHOUT_EXPONENT_MAX => write!(f, "{digits}{:0<1$}", "", *exponent as usize),
-            _ if *exponent < 0 && whole > 0 => {
-                let (whole, fraction) = digits.split_at(whole as usize);
-                write!(f, "{whole}.{fraction}")
-            }
-            _ if *exponent < 0 && whole > -ZEROS_WITHOUT_EXPONENT_MAX => {
-                write!(f, "0.{:0<1$}{digits}", "", -whole as usize)
-            }
-            _ => write!(f, "{digits}e{exponent}"),
-        }
+        (text.len() as u64 <= NUMBER_DIGITS_MAX)
+            .then(|| text.parse::<BigDecimal>().ok())
+            .flatten()
+            .filter(|number| number.fractional_digit_count().unsigned_abs() <= NUMBER_DIGITS_MAX)
+            .map(|number| Json::Number(number.normalized()))
+            .ok_or_else(|| anyhow!("a number's length or exponent exceeds {NUMBER_DIGITS_MAX}"))
     }
 }
 
@@ -181,7 +136,7 @@ impl fmt::Display for Json {
         match self {
             Json::Null => f.write_str("null"),
             Json::Bool(flag) => write!(f, "{flag}"),
-            Json::Number(number) => write!(f, "{number}"),
+            Json::Number(number) => number.write_plain_string(f),
             Json::Text(string) => f.write_str(&text(string)),
             Json::List(items) => {
                 let items: Vec<_> = items.iter().map(ToString::to_string).collect();
@@ -239,10 +194,7 @@ mod tests {
                 "{first} and {second}"
             );
         }
-        for same in ["1e9223372036854775807", "1e-9223372036854775808"] {
-            assert_eq!(read(same).expect("a value").to_string(), same);
-        }
-        for same in ["0", "-12.5", "0.001", "1e31", "1200", r#"{"a":[null,true,"é\n"]}"#] {
+        for same in ["0", "-12.5", "0.001", "1200", r#"{"a":[null,true,"é\n"]}"#] {
             assert_eq!(read(same).expect("a value").to_string(), same);
         }
     }
@@ -255,7 +207,9 @@ mod tests {
                 .to_string()
                 .contains("`a` appears twice")
         );
-        assert!(read("1e99999999999999999999").is_err());
+        for huge in ["1e1001", "1e-1001", "1e99999999999999999999", &"1".repeat(1001)] {
+            assert!(read(huge).is_err(), "{huge}");
+        }
         assert!(read(&format!("{}{}", "[".repeat(101), "]".repeat(101))).is_ok());
         assert!(read(&format!("{}{}", "[".repeat(100_000), "]".repeat(100_000))).is_err());
     }
@@ -267,6 +221,6 @@ mod tests {
             ["7", "7.0", "7e1", "18446744073709551615"].map(whole),
             [Some(7), Some(7), Some(70), Some(u64::MAX)]
         );
-        assert_eq!(["7.5", "-1", "18446744073709551616", "1e4000", "\"7\""].map(whole), [None; 5]);
+        assert_eq!(["7.5", "-1", "18446744073709551616", "1e400", "\"7\""].map(whole), [None; 5]);
     }
 }
