@@ -9,6 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::status::{ServerStatus, StatusReporter};
 
 const REQUEST_BYTES_MAX: usize = 8 << 10;
+const REQUEST_HEADERS_MAX: usize = 100;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The response to a client that exceeds the connection limit.
@@ -35,14 +36,15 @@ pub(super) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> 
 
 /// Reads a request and returns its path, or `None` if the method is not GET.
 async fn read_request_path(wire: &mut Box<dyn Wire>) -> io::Result<Option<String>> {
-    let mut request = Vec::new();
-    while !request.windows(4).any(|end| end == b"\r\n\r\n") {
-        if wire.read_buf(&mut request).await? == 0 || request.len() > REQUEST_BYTES_MAX {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "not an HTTP request"));
+    let mut bytes = Vec::new();
+    while wire.read_buf(&mut bytes).await? > 0 && bytes.len() <= REQUEST_BYTES_MAX {
+        let mut headers = [httparse::EMPTY_HEADER; REQUEST_HEADERS_MAX];
+        let mut request = httparse::Request::new(&mut headers);
+        if request.parse(&bytes).map_err(io::Error::other)?.is_complete() {
+            return Ok(request.path.filter(|_| request.method == Some("GET")).map(str::to_owned));
         }
     }
-    let text = String::from_utf8_lossy(&request);
-    Ok(text.strip_prefix("GET ").and_then(|rest| rest.split_whitespace().next()).map(str::to_owned))
+    Err(io::Error::new(io::ErrorKind::InvalidData, "not an HTTP request"))
 }
 
 /// Formats the metrics in the text format of Prometheus.
