@@ -32,19 +32,6 @@ pub fn indented(text: &str, width: usize) -> String {
     })
 }
 
-/// Formats a number with thousands separators, as in 41,233.
-pub fn format_with_commas(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
 /// Prints an I/O error and returns the exit code for it, which differs from the code of a failed
 /// test. For a broken pipe nothing is printed, as is usual on Unix.
 pub fn report_io_error(error: &io::Error) -> u8 {
@@ -60,19 +47,11 @@ pub fn report_io_error(error: &io::Error) -> u8 {
 
 #[cfg(test)]
 mod tests {
-    use super::{format_with_commas, indented};
+    use super::indented;
 
     #[test]
     fn every_line_is_indented() {
         assert_eq!(indented("a\nb", 4), "    a\n    b\n");
         assert_eq!(indented("", 4), "");
-    }
-
-    #[test]
-    fn numbers_get_thousands_separators() {
-        assert_eq!(
-            [0, 999, 1000, 1_234_567].map(format_with_commas),
-            ["0", "999", "1,000", "1,234,567"]
-        );
     }
 }

@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use indicatif::HumanCount;
 use run_protocol::{
     FailureKind, FaultSelection, TestCase, TraceMode, course,
     schedule::{Decision, Schedule, ScheduleAction},
@@ -12,7 +13,7 @@ use run_protocol::{
 };
 use runner::{
     child::FinishedRun,
-    output::{format_with_commas, indented, print_line, print_note},
+    output::{indented, print_line, print_note},
     select, suites,
 };
 use search::{FailingSchedule, TimeLimitOverrides};
@@ -164,7 +165,7 @@ impl FailureReport {
             more => format!("{more} decisions"),
         };
         let noun = if runs == 1 { "run" } else { "runs" };
-        let runs = format!("{} {noun}", format_with_commas(runs));
+        let runs = format!("{} {noun}", HumanCount(runs));
         let mut text = format!("--- FAIL: {} ({decisions}, {runs})\n", self.test);
         text += &indented(&self.message, 4);
         if !self.decisions.is_empty() {
@@ -189,7 +190,7 @@ impl FailureReport {
         if self.delays > 0 {
             text += &format!(
                 "    message timing matters too: the schedule sets the delays of {} messages\n",
-                format_with_commas(self.delays as u64)
+                HumanCount(self.delays as u64)
             );
         }
         if self.is_unfinished {

@@ -5,8 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use indicatif::HumanCount;
 use run_protocol::{SearchStartPoint, TestCase};
-use runner::{output::format_with_commas, suites::Suite};
+use runner::suites::Suite;
 
 use crate::{FailingSchedule, level::SearchLevel};
 
@@ -124,7 +125,7 @@ impl<'a> Search<'a> {
             progress(format!(
                 "{}: {} schedules in {took:.1} s",
                 format_with_faults_phrase(faults),
-                format_with_commas(runs)
+                HumanCount(runs)
             ));
         }
         Ok(None)
@@ -143,7 +144,7 @@ impl<'a> Search<'a> {
             // known in advance.
             [_, first] if self.options.start.is_some() && !first.is_whole => format!(
                 "{} schedules with 1 fault tried, but more such schedules exist; none breaks an invariant",
-                format_with_commas(first.tried)
+                HumanCount(first.tried)
             ),
             levels => {
                 [&[describe_coverage(levels)][..], &self.skipped].concat().join("\nnot tried: ")
@@ -212,15 +213,15 @@ fn describe_coverage(levels: &[LevelCoverage]) -> String {
         _ if all == 0 => return "no scenario can be run with this solution".to_owned(),
         _ => format!(
             "all {} schedules with at most {} tried",
-            format_with_commas(all),
+            HumanCount(all),
             format_fault_count(whole - 1)
         ),
     };
     if let Some(fraction) = levels.get(whole) {
         text += &format!(
             ", and {} of about {} {}",
-            format_with_commas(fraction.tried),
-            format_with_commas(fraction.total),
+            HumanCount(fraction.tried),
+            HumanCount(fraction.total),
             format_with_faults_phrase(whole)
         );
     }

@@ -1,6 +1,6 @@
 //! Computes a statistical upper bound on a test's failure rate, from how many of its runs failed.
 
-use runner::output::format_with_commas;
+use indicatif::HumanCount;
 
 /// The confidence level. There is at most a 5 % chance that the true failure rate is above the
 /// computed bound.
@@ -51,7 +51,7 @@ fn probability_of_at_most(failed: u64, runs: u64, rate: f64) -> f64 {
 /// Returns the sentence that states the number of failed runs and the bound on the failure rate. It
 /// is printed after many runs, and has no line break.
 pub(crate) fn failure_rate_sentence(failed: u64, runs: u64) -> String {
-    let found = format!("{} of {} failed", format_with_commas(failed), format_with_commas(runs));
+    let found = format!("{} of {} failed", HumanCount(failed), HumanCount(runs));
     if failed >= runs {
         return format!("{found}: the failure rate may be as high as 100 %");
     }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write};
 
-use runner::output::format_with_commas;
+use indicatif::HumanCount;
 
 use super::{
     cli::StatisticsArgs,
@@ -129,7 +129,7 @@ fn format_metric(figure: Metric, value: f64) -> String {
     if figure == Metric::Seconds {
         format!("{value:.1}")
     } else {
-        format_with_commas(value.round() as u64)
+        HumanCount(value.round() as u64).to_string()
     }
 }
 
