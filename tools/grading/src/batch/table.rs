@@ -4,12 +4,16 @@
 use std::io;
 
 use maud::{Markup, html};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rust_xlsxwriter::{Workbook, XlsxError};
 
 use crate::{
     final_score::round_to_hundredths,
     text::{escape_formula, strip_control_characters},
 };
+
+const ESCAPED_IN_LINKS: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.');
 
 /// The content of a cell.
 pub(super) enum Cell {
@@ -106,7 +110,7 @@ impl Table {
                 tbody { @for (index, row) in self.rows.iter().enumerate() { tr class=[class(index)] { @for cell in row {
                     td class=[cell.class()] { @match cell {
                         Cell::Text(text) => (strip_control_characters(text)),
-                        Cell::Link(text, file) => { a href=(percent_encoded(file)) { (strip_control_characters(text)) } }
+                        Cell::Link(text, file) => { a href=(utf8_percent_encode(file, ESCAPED_IN_LINKS)) { (strip_control_characters(text)) } }
                         Cell::Number(number) => (number),
                         Cell::Points(points) => (format!("{points:.2}")),
                         Cell::Seconds(seconds) => (format!("{seconds:.0}")),
@@ -116,11 +120,4 @@ impl Table {
             } }
         }
     }
-}
-
-fn percent_encoded(path: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte);
-    let letter =
-        |byte: u8| if plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
-    path.bytes().map(letter).collect()
 }
