@@ -15,6 +15,7 @@ use std::{
 use handout::Lab;
 use itertools::Itertools;
 use serde_json::{Value, json};
+use walkdir::WalkDir;
 
 /// The paths in a lab's folder that its code may use besides the submitted files.
 const OWN_PATHS_OF_LAB: [&str; 2] = ["src", "README.md"];
@@ -29,18 +30,13 @@ pub(super) struct DepInfoFiles(HashMap<PathBuf, SystemTime>);
 
 impl DepInfoFiles {
     pub(super) fn list(build_directory: &Path) -> io::Result<Self> {
-        let (mut found, mut folders) = (HashMap::new(), vec![build_directory.to_owned()]);
-        while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(folder)? {
-                let entry = entry?;
-                let path = entry.path();
-                if path.extension().is_some_and(|extension| extension == "d") {
-                    found.insert(path, entry.metadata()?.modified()?);
-                } else if entry.file_type()?.is_dir()
-                    && !SKIPPED_FOLDERS.iter().any(|name| path.ends_with(name))
-                {
-                    folders.push(path);
-                }
+        let mut found = HashMap::new();
+        let entries = WalkDir::new(build_directory).min_depth(1).into_iter();
+        let is_skipped = |path: &Path| SKIPPED_FOLDERS.iter().any(|name| path.ends_with(name));
+        for entry in entries.filter_entry(|entry| !is_skipped(entry.path())) {
+            let entry = entry?;
+            if entry.path().extension().is_some_and(|extension| extension == "d") {
+                found.insert(entry.path().to_owned(), entry.metadata()?.modified()?);
             }
         }
         Ok(Self(found))

@@ -6,8 +6,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The depth limit, which no genuine source tree exceeds.
-const DEPTH_MAX: usize = 16;
+use walkdir::WalkDir;
+
+/// The depth limit of an entry, which no genuine source tree exceeds.
+const DEPTH_MAX: usize = 17;
 
 /// The entries that [`walk`] found below a folder.
 #[derive(Debug, Default)]
@@ -25,35 +27,29 @@ pub(super) struct FolderListing {
 /// Lists up to `limit` entries below `root/folder`, with paths relative to `root`.
 pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<FolderListing> {
     let mut found = FolderListing::default();
-    let mut left = vec![(folder.to_owned(), 0)];
-    let mut seen = 0;
-    while let Some((folder, depth)) = left.pop() {
-        let entries = match fs::read_dir(root.join(&folder)) {
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                found.unreadable.push(folder);
+    let relative = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_owned();
+    // Files come first, so that a huge subfolder such as `target` does not hide those beside it.
+    let entries = WalkDir::new(root.join(folder)).min_depth(1);
+    for (seen, entry) in (1..).zip(entries.sort_by_key(|entry| entry.file_type().is_dir())) {
+        let entry = match entry {
+            Err(error) if error.io_error().is_some_and(is_denied) => {
+                found.unreadable.extend(error.path().map(relative));
                 continue;
             }
-            entries => entries?,
+            entry => entry?,
         };
-        for entry in entries {
-            let entry = entry?;
-            seen += 1;
-            if seen > limit || depth > DEPTH_MAX {
-                found.truncated = true;
-                return Ok(found);
-            }
-            let path = folder.join(entry.file_name());
-            // This is the type of the entry itself, not of a link's target.
-            let kind = entry.file_type()?;
-            if kind.is_dir() {
-                left.push((path, depth + 1));
-            } else if kind.is_file() && is_unreadable(&root.join(&path)) {
-                found.unreadable.push(path);
-            } else if kind.is_file() {
-                found.files.push((path, entry.metadata()?.len()));
-            } else {
-                found.links.push(path);
-            }
+        if seen > limit || entry.depth() > DEPTH_MAX {
+            found.truncated = true;
+            return Ok(found);
+        }
+        // This is the type of the entry itself, not of a link's target.
+        let (kind, path) = (entry.file_type(), relative(entry.path()));
+        if kind.is_file() && File::open(entry.path()).is_err_and(|error| is_denied(&error)) {
+            found.unreadable.push(path);
+        } else if kind.is_file() {
+            found.files.push((path, entry.metadata()?.len()));
+        } else if !kind.is_dir() {
+            found.links.push(path);
         }
     }
     found.files.sort_unstable();
@@ -62,8 +58,8 @@ pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<Folde
     Ok(found)
 }
 
-fn is_unreadable(file: &Path) -> bool {
-    File::open(file).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
+fn is_denied(error: &io::Error) -> bool {
+    error.kind() == ErrorKind::PermissionDenied
 }
 
 /// Returns whether `root/path` is a folder, with no symbolic link in `path`.

@@ -3,6 +3,7 @@
 use std::io::Write;
 
 use flate2::{Compression, write::GzEncoder};
+use itertools::Itertools;
 use zip::write::SimpleFileOptions;
 
 use super::*;
@@ -18,20 +19,10 @@ const SAFE_AND_UNSAFE_PATHS: [&str; 6] = [
 ];
 
 fn file_paths_below(folder: &Path) -> Vec<String> {
-    let mut names = Vec::new();
-    let mut left = vec![folder.to_owned()];
-    while let Some(next) = left.pop() {
-        for entry in fs::read_dir(next).expect("a folder") {
-            let path = entry.expect("an entry").path();
-            if path.is_dir() {
-                left.push(path);
-            } else {
-                names.push(path.strip_prefix(folder).expect("below it").display().to_string());
-            }
-        }
-    }
-    names.sort();
-    names
+    let entries = walkdir::WalkDir::new(folder).into_iter().map(|entry| entry.expect("an entry"));
+    let files = entries.map(walkdir::DirEntry::into_path).filter(|path| !path.is_dir());
+    let name = |path: &Path| path.strip_prefix(folder).expect("below it").display().to_string();
+    files.map(|path| name(&path)).sorted().collect()
 }
 
 fn build_zip(entries: &[(&str, &[u8])]) -> Vec<u8> {
