@@ -8,23 +8,22 @@ use test_support::text_in_each_encoding;
 /// `expected`.
 #[track_caller]
 fn assert_check_result(history: impl AsRef<[u8]>, options: &[&str], code: i32, expected: &[&str]) {
-    check_with_file_name("history", history, options, code, expected);
+    check_and_return_output(history, options, code, expected);
 }
 
-/// Like [`assert_check_result`], but saves the history under the file name `name`, and returns the
-/// output.
+/// Like [`assert_check_result`], but returns the output.
 #[track_caller]
-fn check_with_file_name(
-    name: &str,
+fn check_and_return_output(
     history: impl AsRef<[u8]>,
     options: &[&str],
     code: i32,
     expected: &[&str],
 ) -> String {
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join(name), &history).unwrap();
+    fs::write(folder.path().join("history"), &history).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_lab-check"));
-    let output = command.args(["check", name]).args(options).current_dir(&folder).output().unwrap();
+    let output =
+        command.args(["check", "history"]).args(options).current_dir(&folder).output().unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     let history: String = String::from_utf8_lossy(history.as_ref()).chars().take(2000).collect();
     assert_eq!(output.status.code(), Some(code), "{history}\n{printed}");
@@ -442,7 +441,7 @@ fn the_hint_says_whether_anybody_tried_to_write_the_value() {
         // The register already starts with the value that this read finds.
         (format!("{EVENTS_OF_WRITING_7} | 1 invoke read nil | 1 ok read nil"), None),
     ] {
-        let printed = check_with_file_name("history", expand_to_edn(&events), &[], 1, &[]);
+        let printed = check_and_return_output(expand_to_edn(&events), &[], 1, &[]);
         for text in [FAILED, INITIAL] {
             assert_eq!(printed.contains(text), hint == Some(text), "{events}\n{printed}");
         }
