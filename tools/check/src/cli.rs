@@ -124,7 +124,7 @@ The events must be in the order in which they happened. Nemesis events are ignor
 Keys come from the field `key`, or from values of the form [key value].
 
 Other fields are ignored, and shown on the page. Numbers are compared by value,
-however long they are: 1, 1.0 and 10e-1 are equal. Letter case does not matter in
+up to 1000 digits: 1, 1.0 and 10e-1 are equal. Letter case does not matter in
 `op` or in field names. The file must be UTF-8, or UTF-16 with a byte order mark,
 and at most 256 MB. One EDN event may be at most 4 MB.
 
