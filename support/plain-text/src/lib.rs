@@ -32,8 +32,7 @@ pub fn decode(bytes: &[u8]) -> io::Result<Cow<'_, str>> {
     Err(io::Error::new(ErrorKind::InvalidData, message))
 }
 
-/// Reads a text file of at most `bytes_max` bytes. If all lines end with CR alone, the endings are
-/// converted to LF.
+/// Reads a text file of at most `bytes_max` bytes. A CR that no LF follows is converted to LF.
 ///
 /// # Errors
 /// Fails if the file cannot be read, is too large, or is not text.
@@ -61,9 +60,7 @@ pub fn read_damaged(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
         Some(_) => bytes = UTF_8.decode(&bytes).0.into_owned().into_bytes(),
         None => {}
     }
-    if !bytes.contains(&b'\n') {
-        bytes.iter_mut().filter(|byte| **byte == b'\r').for_each(|byte| *byte = b'\n');
-    }
+    replace_lone_carriage_returns(&mut bytes);
     Ok(bytes)
 }
 
@@ -93,9 +90,18 @@ fn check_size(size: u64, bytes_max: u64) -> io::Result<()> {
 }
 
 fn to_text(bytes: &[u8]) -> io::Result<String> {
-    let text = decode(bytes)?;
-    // `str::lines` does not split at CR alone, so a comment at the start would hide the whole file.
-    Ok(if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\n") })
+    let mut text = decode(bytes)?.into_owned().into_bytes();
+    replace_lone_carriage_returns(&mut text);
+    String::from_utf8(text).map_err(io::Error::other)
+}
+
+/// `str::lines` does not split at CR alone, so a comment would hide all lines after it.
+fn replace_lone_carriage_returns(text: &mut [u8]) {
+    for at in 0..text.len() {
+        if text[at] == b'\r' && text.get(at + 1) != Some(&b'\n') {
+            text[at] = b'\n';
+        }
+    }
 }
 
 #[cfg(test)]
@@ -107,7 +113,7 @@ mod tests {
         for bytes in [&b"a\nb"[..], b"\xEF\xBB\xBFa\nb", b"a\rb", b"\xFF\xFEa\0\r\0b\0"] {
             assert_eq!(read_from(bytes, 100).unwrap(), "a\nb", "{bytes:?}");
         }
-        assert_eq!(read_from(&b"a\r\0\r\n"[..], 100).unwrap(), "a\r\0\r\n");
+        assert_eq!(read_from(&b"a\r\0\r\n"[..], 100).unwrap(), "a\n\0\r\n");
     }
 
     /// The files are Latin-1, truncated UTF-16, UTF-16 without a mark, UTF-32 and gzip.
