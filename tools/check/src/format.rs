@@ -33,7 +33,8 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
         return Ok(Format::JepsenEdn);
     }
     if !first.starts_with('{') {
-        bail!("unknown format. {SUPPORTED_FORMATS_HINT}");
+        let excerpt: String = start.lines().next().unwrap_or_default().chars().take(40).collect();
+        bail!("unknown format, starting with {excerpt:?}. {SUPPORTED_FORMATS_HINT}");
     }
     match (is_json_event(first), element) {
         (Some(true), _) | (None, Some(_)) => Ok(Format::JepsenJson),

@@ -326,7 +326,7 @@ fn the_error_for_an_unsupported_format_refers_to_the_supported_ones() {
     const HELP_REFERENCE: &str = "`lab check --help`";
     for (history, name) in [
         ("0\t:invoke\t:read\tnil\n0\t:ok\t:read\t3\n", "history.edn"),
-        ("client,op,value\n1,read,5\n", "unknown format"),
+        ("client,op,value\n1,read,5\n", r#"unknown format, starting with "client,op,value""#),
         (r#"[{"client":1,"op":"read","call":1,"return":2}]"#, "JSON array"),
         (r#"{"name":"not a history"}"#, "missing field `client`"),
     ] {
