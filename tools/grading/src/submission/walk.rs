@@ -30,7 +30,8 @@ pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<Folde
     let relative = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_owned();
     // Files come first, so that a huge subfolder such as `target` does not hide those beside it.
     let entries = WalkDir::new(root.join(folder)).min_depth(1);
-    for (seen, entry) in (1..).zip(entries.sort_by_key(|entry| entry.file_type().is_dir())) {
+    let mut seen = 0;
+    for entry in entries.sort_by_key(|entry| entry.file_type().is_dir()) {
         let entry = match entry {
             Err(error) if error.io_error().is_some_and(is_denied) => {
                 found.unreadable.extend(error.path().map(relative));
@@ -38,6 +39,7 @@ pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<Folde
             }
             entry => entry?,
         };
+        seen += 1;
         if seen > limit || entry.depth() > DEPTH_MAX {
             found.truncated = true;
             return Ok(found);
