@@ -1,100 +1,115 @@
-//! The few steps of [`node`](crate::node) that depend on where the server stores its state.
-//!
-//! The labs use [`InMemoryBackend`], for which a save is complete when the call returns. A server
-//! with a disk has to wait for its saves, and so uses another implementation of [`Backend`].
+//! The interface through which another crate runs this Raft on a disk, where saves take time and
+//! large requests are sent in pieces. The lab provides this file.
 
 use std::{fmt::Debug, sync::Arc};
 
-use bytes::Bytes;
-use labrpc::Service;
-use tarpc::server::Serve;
-
-#[cfg(feature = "server")]
-use crate::real_server;
 use crate::{
-    Index, Persister, Raft, RaftEnd, node::Shared, ready::Message, rpc::RaftService, state::Core,
+    ApplySender, Index, Persister, Raft, RaftEnd, ServerId, Term, Time,
+    node::restore_core,
+    ready::Message,
+    state::{Core, Role},
 };
 
-/// The steps of a server that depend on its storage. The default methods suit storage that saves
-/// immediately and never loses data.
-pub(crate) trait Backend: Debug + Send + Sync {
-    /// Sends a request in the background, and passes the reply to the core.
-    fn send(&self, shared: Arc<Shared>, message: Message);
+/// The steps that differ on a disk. They are called with the server's lock held.
+pub trait Backend: Debug + Send + Sync {
+    /// Sends a request in the background, and reports its reply or its failure to `raft`. The core
+    /// does not repeat a [transfer](crate::ready::Request::is_transfer) before that.
+    fn send(self: Arc<Self>, raft: Raft, message: Message);
 
-    /// Saves the service's snapshot, and discards the log up to `index`.
-    fn snapshot(&self, shared: &Arc<Shared>, index: Index, snapshot: Bytes);
+    /// Called after a change has been passed to the persister. On a disk, a leader must call
+    /// [`Core::saved`] once the change is durable.
+    fn after_save(self: Arc<Self>, raft: Raft, core: &Core);
 
-    /// Returns the RPC service that the peers call.
-    fn service(&self, raft: Raft) -> Service {
-        Service::new("RaftService", move |ctx, request| raft.clone().serve().serve(ctx, request))
-    }
+    /// Returns whether the server may start an election.
+    fn may_campaign(&self) -> bool;
 
-    /// Called once, after the server's tasks have been spawned.
-    fn after_start(&self, _shared: &Arc<Shared>) {}
-
-    /// Called before the ticker checks the election timeout.
-    fn before_tick(&self, _shared: &Shared) {}
-
-    /// Called with the lock held, after a change has been passed to the persister.
-    fn after_save(&self, _shared: &Arc<Shared>, _core: &Core) {}
-
-    /// Returns the role that reports should show instead of follower, candidate or leader, if any.
-    fn special_role(&self) -> Option<&'static str> {
-        None
-    }
-
-    /// Returns the state of the features that only real servers use.
-    #[cfg(feature = "server")]
-    fn real_server(&self) -> &real_server::RealServerState;
+    /// Returns whether the leader's storage has room for `command`.
+    fn has_room(&self, core: &Core, command: &[u8]) -> bool;
 }
 
-/// The backend of the labs.
-#[derive(Debug)]
-pub(crate) struct InMemoryBackend {
-    /// Needed because [`Raft::read_index`] and [`Raft::piece_service`] also work without a disk.
-    #[cfg(feature = "server")]
-    pub(crate) real_server: real_server::RealServerState,
-}
-
-impl Backend for InMemoryBackend {
-    fn send(&self, shared: Arc<Shared>, message: Message) {
-        tokio::spawn(shared.send(message));
+impl Raft {
+    /// Like [`Raft::make`], but accepts any storage. The caller serves the RPCs, and must delay
+    /// each reply until all earlier saves are durable.
+    pub fn with_backend(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        apply: ApplySender,
+        backend: Arc<dyn Backend>,
+    ) -> Raft {
+        let core = restore_core(&peers, me, &persister).sent_in_pieces();
+        let core = if persister.is_on_disk() { core.saved_later() } else { core };
+        Raft::spawn(core, peers, persister, apply, Some(backend))
     }
 
-    fn snapshot(&self, shared: &Arc<Shared>, index: Index, snapshot: Bytes) {
-        shared.compact_log(index, snapshot);
+    /// Passes one input to the core, and then performs the I/O that the core asks for. A killed
+    /// server ignores the input, and returns `None`.
+    pub fn step<T>(&self, input: impl FnOnce(&mut Core, Time) -> T) -> Option<T> {
+        self.shared.step(input)
     }
 
-    #[cfg(feature = "server")]
-    fn real_server(&self) -> &real_server::RealServerState {
-        &self.real_server
+    /// Calls `read` with the server's lock held.
+    pub fn inspect<T>(&self, read: impl FnOnce(&Core) -> T) -> T {
+        read(&self.shared.lock().core)
+    }
+
+    /// Tells the core, after a pause, that request `seq` of `term` has failed.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the core does not learn of the failure.
+    pub async fn handle_failure(&self, to: ServerId, seq: u64, term: Term) {
+        self.shared.handle_failure(to, seq, term).await;
     }
 }
 
-/// Returns the backend that suits `persister`, and `core` configured for that backend.
-#[cfg(feature = "server")]
-pub(crate) fn choose(
-    core: Core,
-    peers: &[RaftEnd],
-    persister: &Persister,
-) -> (Box<dyn Backend>, Core) {
-    let state = real_server::RealServerState::new(peers, persister, core.me);
-    if !persister.is_on_disk() && !state.may_lose_data() {
-        return (Box::new(InMemoryBackend { real_server: state }), core);
+impl Core {
+    /// Returns this core, configured for a caller whose heartbeats overtake
+    /// [transfers](crate::ready::Request::is_transfer).
+    pub fn sent_in_pieces(mut self) -> Self {
+        self.sends_pieces = true;
+        self
     }
-    let core = core.sent_in_pieces();
-    let core = if persister.is_on_disk() { core.saved_later() } else { core };
-    (Box::new(real_server::DurableBackend(state)), core)
-}
 
-/// Returns the in-memory backend, which is the only one in this build, together with the unchanged
-/// `core`.
-#[cfg(not(feature = "server"))]
-pub(crate) fn choose(
-    core: Core,
-    _peers: &[RaftEnd],
-    persister: &Persister,
-) -> (Box<dyn Backend>, Core) {
-    assert!(!persister.is_on_disk(), "this build of Raft supports only in-memory storage");
-    (Box::new(InMemoryBackend {}), core)
+    /// Returns this core, configured for a caller that reports each save with [`Core::saved`].
+    pub fn saved_later(mut self) -> Self {
+        self.durable = Some((0, 0));
+        self
+    }
+
+    /// Records that a save which began in `term` has made the log durable up to `index`. A leader
+    /// may now count its own copy of those entries towards a majority.
+    pub fn saved(&mut self, term: Term, index: Index) {
+        if self.durable.is_some_and(|durable| durable < (term, index)) {
+            self.durable = Some((term, index));
+            self.advance_commit_index();
+        }
+    }
+
+    /// Returns whether this server is neither a candidate nor the leader.
+    pub fn is_follower(&self) -> bool {
+        matches!(self.role, Role::Follower)
+    }
+
+    /// Returns the `match_index` and the `next_index` of `peer`, if this server is its leader.
+    pub fn progress_of(&self, peer: ServerId) -> Option<(Index, Index)> {
+        let Role::Leader(leader) = &self.role else { return None };
+        leader.progress.get(peer).map(|progress| (progress.match_index, progress.next_index))
+    }
+
+    /// Makes a leader forget which entries `peer` has acknowledged, so that it can resend them.
+    pub fn forget_progress(&mut self, peer: ServerId) {
+        if let Role::Leader(leader) = &mut self.role
+            && let Some(progress) = leader.progress.get_mut(peer)
+        {
+            progress.match_index = 0;
+        }
+    }
+
+    /// Votes for this server unless it has voted, so that no candidate gets its vote in this term.
+    pub fn abstain(&mut self) {
+        if self.voted_for.is_none() && self.current_term > 0 {
+            self.voted_for = Some(self.me);
+            self.unsaved.term_or_vote = true;
+        }
+    }
 }

@@ -26,8 +26,8 @@ pub(crate) enum Flow {
     AwaitingAnswer { since: u64 },
     /// Request `seq` is on its way over a separate connection. Heartbeats overtake it, so their
     /// replies do not show that it was lost. The follower may be sent only small requests, and only
-    /// when a heartbeat is due, until `seq` itself is answered or fails. This happens only on real
-    /// servers.
+    /// when a heartbeat is due, until `seq` itself is answered or fails. This happens only with a
+    /// [`Backend`](crate::backend::Backend).
     Transferring { seq: u64 },
 }
 
@@ -74,15 +74,6 @@ impl Core {
             leader.progress[peer].flow = Flow::AwaitingAnswer { since: self.next_seq };
         }
     }
-
-    /// Returns this core, configured for a caller whose heartbeats overtake snapshots and requests
-    /// with more than 8 KiB of commands, because it sends those in pieces or over a separate
-    /// connection. The caller must report the reply to each such request, or its failure, because
-    /// the core does not repeat the request before that.
-    pub fn sent_in_pieces(mut self) -> Self {
-        self.sends_pieces = true;
-        self
-    }
 }
 
 impl Request {
@@ -95,13 +86,14 @@ impl Request {
         }
     }
 
-    /// Returns whether a real server sends this request apart from its heartbeats.
-    pub(crate) fn is_transfer(&self) -> bool {
+    /// Returns whether this request is a *transfer*, which a [`Backend`](crate::backend::Backend)
+    /// sends apart from the heartbeats: a snapshot, or more than 8 KiB of commands.
+    pub fn is_transfer(&self) -> bool {
         matches!(self, Request::InstallSnapshot(_)) || self.payload_bytes() > REPEATED_BYTES_MAX
     }
 
     /// Replaces a leader's request with a heartbeat that has no payload.
-    pub(crate) fn into_heartbeat(self) -> Request {
+    fn into_heartbeat(self) -> Request {
         Request::AppendEntries(match self {
             Request::RequestVote(_) => return self,
             Request::AppendEntries(args) => AppendEntriesArgs { entries: Vec::new(), ..args },

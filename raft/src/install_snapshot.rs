@@ -1,5 +1,4 @@
-//! The *InstallSnapshot RPC* of Figure 13. The labs send a snapshot in one message. Only the real
-//! servers send it in chunks (see `real_server/pieces.rs`).
+//! The *InstallSnapshot RPC* of Figure 13. A snapshot is sent in one message, without chunks.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -24,7 +23,7 @@ pub struct InstallSnapshotArgs {
 
 impl InstallSnapshotArgs {
     /// Returns the parts of this request that are needed to interpret its reply.
-    pub(crate) fn sent(&self, seq: u64) -> InstallSnapshotSent {
+    pub fn sent(&self, seq: u64) -> InstallSnapshotSent {
         InstallSnapshotSent { term: self.term, last_included_index: self.last_included_index, seq }
     }
 }

@@ -1,6 +1,5 @@
 //! The I/O that the core asks for. `node.rs` performs it in a fixed order: first it saves, and only
-//! then does it send, reply and apply. On a real disk the save is only queued, and a reply waits
-//! for it in `reply_when_durable`: `real_server/mod.rs` explains what waits for the disk.
+//! then does it send, reply and apply.
 
 use bytes::Bytes;
 

@@ -42,7 +42,7 @@ pub struct Core {
     pub(crate) servers: usize,
     pub(crate) election_deadline: Time,
     pub(crate) rng: SmallRng,
-    /// Whether large requests are sent apart from heartbeats. Only real servers do that.
+    /// Whether large requests are sent apart from heartbeats. False in the labs.
     pub(crate) sends_pieces: bool,
 
     // --- Work that `node.rs` has not taken yet ---
@@ -220,7 +220,7 @@ impl Core {
     }
 
     /// Returns the smallest number of servers that is more than half of the cluster.
-    pub(crate) fn majority(&self) -> usize {
+    pub fn majority(&self) -> usize {
         self.servers / 2 + 1
     }
 
@@ -243,24 +243,6 @@ impl Core {
     pub(crate) fn log_changed_from(&mut self, index: Index) {
         let from = self.unsaved.log_from.map_or(index, |earlier| earlier.min(index));
         self.unsaved.log_from = Some(from);
-    }
-
-    // --- Only on a disk, where a save takes time ---
-
-    /// Returns this core, configured for saves that complete asynchronously, as they do on a disk.
-    /// The caller must then call `Core::saved` each time a save completes.
-    pub fn saved_later(mut self) -> Self {
-        self.durable = Some((0, 0));
-        self
-    }
-
-    /// Records that a save which began in `term` has made the log durable up to `index`. A leader
-    /// may now count its own copy of those entries towards a majority.
-    pub fn saved(&mut self, term: Term, index: Index) {
-        if self.durable.is_some_and(|durable| durable < (term, index)) {
-            self.durable = Some((term, index));
-            self.advance_commit_index();
-        }
     }
 
     /// Returns the leader's own `match_index`. That is the last index of its log in the labs, and

@@ -57,6 +57,11 @@ impl Raft {
         }
     }
 
+    /// Returns whether the server has been killed, or has stopped after a panic.
+    pub fn is_killed(&self) -> bool {
+        self.shared.is_killed()
+    }
+
     /// Waits until the server has been killed, or has stopped after a panic. A service on `kvraft`
     /// kills its Raft if its state machine panics. A program should then exit, so that its
     /// supervisor can restart it.
@@ -72,6 +77,12 @@ impl Raft {
 impl Shared {
     pub(crate) fn is_killed(&self) -> bool {
         self.kill_switch.is_killed.load(Ordering::Acquire)
+    }
+
+    /// Returns the reply of an RPC handler, or a refusal if the server has been killed. That may
+    /// have happened in the middle of the save on which the reply depends.
+    pub(crate) fn reply_unless_killed<T: Refusal>(&self, reply: Option<T>) -> T {
+        reply.filter(|_| !self.is_killed()).unwrap_or(T::REFUSAL)
     }
 
     /// Calls `work` with the server's lock held, or returns `None` if the server has been killed.
@@ -105,7 +116,7 @@ impl Shared {
 }
 
 /// A reply that can say that a server takes no part, for example because it was killed.
-pub(crate) trait Refusal: Sized + PartialEq {
+pub trait Refusal: Sized + PartialEq {
     /// The refusal. Its term is 0, which no candidate or leader has.
     const REFUSAL: Self;
 }

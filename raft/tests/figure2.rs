@@ -7,9 +7,6 @@
 mod figure2 {
     mod append_entries;
     mod append_entries_leader;
-    /// Only real servers need flow control, so a handout must not require it.
-    #[cfg(feature = "server")]
-    mod flow_control;
     mod helpers;
     mod install_snapshot;
     mod install_snapshot_leader;

@@ -58,38 +58,10 @@ async fn a_killed_leader_is_no_longer_the_leader() {
     );
 }
 
-/// A command that exceeds the storage limit is rejected and uses up no index. If the service
-/// reports how many bytes it stores, a command is accepted even when the storage is full, because
-/// the command may free space.
-#[cfg(feature = "server")]
 #[tokio::test(start_paused = true)]
-async fn a_leader_rejects_a_command_that_does_not_fit() {
-    let persister = Persister::new().limited(1000);
-    let (raft, _applied) = start_lone_leader(&persister).await;
-    let (term, _) = raft.get_state();
-    assert_eq!(raft.start(vec![0; 1000]), (0, term, false));
-    assert_eq!(raft.start("short"), (1, term, true));
-    persister.count(Some(1000));
-    assert_eq!(raft.start("delete"), (2, term, true));
-    raft.kill();
-}
-
-/// A new leader needs one entry of its own to commit older entries, even if the store is full.
-#[cfg(feature = "server")]
-#[tokio::test(start_paused = true)]
-async fn a_new_leader_can_append_its_first_entry_even_if_the_storage_is_full() {
-    let persister = Persister::new();
-    let (before, applied) = start_lone_leader(&persister).await;
-    before.start("a");
-    applied.recv().await;
-    before.kill();
-    let (raft, applied) = start_lone_leader(&persister.copy().limited(1)).await;
-    assert!(raft.needs_entry_of_own());
-    assert_eq!(raft.start("no-op").0, 2);
-    let first = ApplyMsg::Command { index: 1, command: "a".into() };
-    assert_eq!(timeout(TIMEOUT, applied.recv()).await, Ok(Some(first)));
-    assert_eq!(raft.start("b").0, 0, "a full store refuses the next command");
-    raft.kill();
+#[should_panic = "raft_durable::DurableRaft::open"]
+async fn make_refuses_storage_with_a_limit() {
+    start_server(&Network::new(1, Latency::None), 1, &Persister::new().limited(1000));
 }
 
 /// A new process has a persister that has counted no saves yet, but the server must still restore

@@ -5,7 +5,7 @@
 //! leader saves a new snapshot only once its followers have the entries that it replaces. It does
 //! not wait for a follower that is silent, or once the log is much larger than the snapshot.
 //!
-//! Only storage with a [size limit](crate::Persister::limited) is treated in this way, because that
+//! Only storage with a [size limit](raft::Persister::limited) is treated in this way, because that
 //! limit bounds the log. A service with other storage relies on each snapshot to shorten the log.
 
 use std::{
@@ -13,9 +13,10 @@ use std::{
     time::Duration,
 };
 
+use raft::{Index, ServerId, timing::HEARTBEAT_INTERVAL};
 use tokio::time::{Instant, sleep};
 
-use crate::{Index, ServerId, node::Shared, state::Role, timing::HEARTBEAT_INTERVAL};
+use crate::{DurableRaft, ServerState};
 
 /// How many times as large as a waiting snapshot the log may become. That is enough for a follower
 /// whose link is one and a half times as fast as the writes.
@@ -47,20 +48,20 @@ impl LastAnswers {
     }
 }
 
-impl Shared {
-    /// Waits until a snapshot of `snapshot_bytes` may replace the log up to `index`. Returns `false`
-    /// if it is not needed any more, because the server was killed or has a newer snapshot.
+impl DurableRaft {
+    /// Waits until a snapshot of `snapshot_bytes` may replace the log up to `index`. Returns
+    /// `false` if it is not needed any more, because the server was killed or has a newer snapshot.
     pub(super) async fn wait_for_followers(&self, index: Index, snapshot_bytes: usize) -> bool {
         let log_bytes_max = (snapshot_bytes * LOG_BYTES_PER_SNAPSHOT_BYTE_MAX)
-            .min(self.persister.bytes_max().unwrap_or(0));
-        while self.persister.raft_state_size() < log_bytes_max
-            && self.persister.takes(ROOM_FOR_COMMANDS_BYTES)
+            .min(self.persister().bytes_max().unwrap_or(0));
+        while self.persister().raft_state_size() < log_bytes_max
+            && self.persister().takes(ROOM_FOR_COMMANDS_BYTES)
             && self.has_follower_before(index)
         {
             sleep(HEARTBEAT_INTERVAL).await;
-            if self.is_killed()
-                || self.real_server_state().newest_snapshot.load(Ordering::Acquire) != index
-                || self.lock().core.log().last_included_index() >= index
+            if self.lab.is_killed()
+                || self.state.newest_snapshot.load(Ordering::Acquire) != index
+                || self.lab.inspect(|core| core.log().last_included_index()) >= index
             {
                 return false;
             }
@@ -70,10 +71,11 @@ impl Shared {
 
     /// Returns whether this server leads, and a follower that answers lacks entries up to `index`.
     fn has_follower_before(&self, index: Index) -> bool {
-        let core = &self.lock().core;
-        let Role::Leader(leader) = &core.role else { return false };
-        let answers = &self.real_server_state().last_answers;
-        core.peers()
-            .any(|peer| leader.progress[peer].match_index < index && answers.is_recent(peer))
+        let ServerState { me, peers, last_answers, .. } = &*self.state;
+        self.lab.inspect(|core| {
+            let is_behind = |peer| core.progress_of(peer).is_some_and(|(stored, _)| stored < index);
+            (0..peers.len())
+                .any(|peer| peer != *me && is_behind(peer) && last_answers.is_recent(peer))
+        })
     }
 }

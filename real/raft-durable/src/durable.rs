@@ -1,131 +1,110 @@
 //! The backend of a real server, on which saves and large requests take time.
 
 use std::{
-    ops::RangeInclusive,
     panic::resume_unwind,
     sync::{Arc, atomic::Ordering},
 };
 
 use bytes::Bytes;
-use tarpc::context;
-use tokio::task::JoinError;
-
-use super::{
-    RealServerState,
-    pieces::{LargeReply, LargeRequest},
-};
-use crate::{
-    Index, Raft, ServerId, Status, Term,
+use raft::{
+    Index, Raft, Refusal, ServerId, Status,
     append_entries::{AppendEntriesArgs, AppendEntriesReply},
     backend::Backend,
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
-    node::Shared,
     ready::{Message, Request},
-    state::{Core, Role},
-    stopping::Refusal,
+    state::Core,
     timing::APPEND_BYTES_MAX,
 };
+use tarpc::context;
+use tokio::task::JoinError;
 
-/// The backend for storage that is on a disk, or that may be replaced.
-#[derive(Debug)]
-pub(crate) struct DurableBackend(pub(crate) RealServerState);
+use crate::{
+    DurableRaft, ServerState,
+    pieces::{LargeReply, LargeRequest},
+    rejoin::RejoinState,
+};
 
-impl Backend for DurableBackend {
-    fn send(&self, shared: Arc<Shared>, message: Message) {
-        tokio::spawn(shared.send_when_allowed(message));
-    }
-
-    fn snapshot(&self, shared: &Arc<Shared>, index: Index, snapshot: Bytes) {
-        if shared.persister.is_on_disk() {
-            tokio::spawn(shared.clone().save_snapshot(index, snapshot));
-        } else {
-            shared.compact_log(index, snapshot);
-        }
-    }
-
-    #[cfg(feature = "disk")]
-    fn service(&self, raft: Raft) -> labrpc::Service {
-        raft.service_while_rejoining()
-    }
-
-    #[cfg(feature = "disk")]
-    fn after_start(&self, shared: &Arc<Shared>) {
-        shared.clone().start_polling_peers();
-    }
-
-    #[cfg(feature = "disk")]
-    fn before_tick(&self, shared: &Shared) {
-        shared.postpone_election_while_rejoining();
+impl Backend for ServerState {
+    fn send(self: Arc<Self>, lab: Raft, message: Message) {
+        tokio::spawn(DurableRaft { lab, state: self }.send_when_allowed(message));
     }
 
     /// Treats the leader's disk like another follower: it counts towards a majority once it has
     /// confirmed the write.
-    fn after_save(&self, shared: &Arc<Shared>, core: &Core) {
+    fn after_save(self: Arc<Self>, lab: Raft, core: &Core) {
         let ((term, is_leader), last_index) = (core.state(), core.log().last_index());
-        if shared.persister.is_on_disk() && is_leader {
-            let shared = shared.clone();
+        if self.persister.is_on_disk() && is_leader {
             tokio::spawn(async move {
-                shared.persister.flushed().await;
-                shared.step(|core, _| core.saved(term, last_index));
+                self.persister.flushed().await;
+                lab.step(|core, _| core.saved(term, last_index));
             });
         }
     }
 
-    /// Returns the role that reports should show while this server is not a full member of its
-    /// group yet.
-    #[cfg(feature = "disk")]
-    fn special_role(&self) -> Option<&'static str> {
-        self.0.rejoining.as_ref()?.non_member_role()
+    fn may_campaign(&self) -> bool {
+        self.rejoining.as_ref().is_none_or(RejoinState::may_campaign)
     }
 
-    /// Returns the state of the features that only real servers use.
-    fn real_server(&self) -> &RealServerState {
-        &self.0
+    /// A new leader's first command always fits, because older entries cannot be committed without
+    /// it (§5.4.2).
+    fn has_room(&self, core: &Core, command: &[u8]) -> bool {
+        self.persister.takes(command.len()) || core.needs_entry_of_own()
     }
 }
 
-impl Raft {
-    /// Returns the current term, and the indices of the entries that follow the snapshot.
-    pub fn term_and_log_indices(&self) -> (Term, RangeInclusive<Index>) {
-        let Status { term, first_index, last_index, .. } = self.shared.lock().core.status();
-        (term, first_index..=last_index)
+impl DurableRaft {
+    /// Like [`Raft::snapshot`]. On a disk, the snapshot is written in the background, and the log
+    /// is compacted afterwards.
+    pub fn snapshot(&self, index: Index, snapshot: impl Into<Bytes>) {
+        if self.persister().is_on_disk() {
+            tokio::spawn(self.clone().write_snapshot(index, snapshot.into()));
+        } else {
+            self.lab.snapshot(index, snapshot);
+        }
     }
 
-    /// Like [`Raft::snapshot`], but waits until the snapshot is on disk and the log is compacted.
+    /// Like [`DurableRaft::snapshot`], but waits until the snapshot is on disk and the log is
+    /// compacted.
     ///
     /// # Cancel safety
     /// Once the future has been polled, the snapshot is saved even if the future is dropped.
     pub async fn save_snapshot(&self, index: Index, snapshot: Bytes) {
-        let saved = tokio::spawn(self.shared.clone().save_snapshot(index, snapshot)).await;
+        let saved = tokio::spawn(self.clone().write_snapshot(index, snapshot)).await;
         if let Err(Ok(panic)) = saved.map_err(JoinError::try_into_panic) {
             resume_unwind(panic);
         }
     }
-}
 
-impl Shared {
     /// Writes the service's snapshot to the disk, and compacts the log once it is durable.
-    async fn save_snapshot(self: Arc<Self>, index: Index, snapshot: Bytes) {
-        let Status { first_index, last_applied, .. } = self.lock().core.status();
+    async fn write_snapshot(self, index: Index, snapshot: Bytes) {
+        let Status { first_index, last_applied, .. } = self.lab.inspect(Core::status);
         // Ignore an older snapshot, which would replace the newest one in the disk's queue.
-        let newest = &self.real_server_state().newest_snapshot;
-        if self.is_killed()
+        let newest = &self.state.newest_snapshot;
+        if self.lab.is_killed()
             || !(first_index..=last_applied).contains(&index)
             || newest.fetch_max(index, Ordering::AcqRel) >= index
             || !self.wait_for_followers(index, snapshot.len()).await
         {
             return;
         }
-        if let Some(snapshot) = self.persister.prepared(snapshot).await {
-            self.compact_log(index, snapshot);
+        if let Some(snapshot) = self.persister().prepared(snapshot).await {
+            self.lab.snapshot(index, snapshot);
         }
     }
 
-    /// Sends a request like `Shared::send`, with four differences. It is sent only to a member of
+    /// Delays a reply until all saves so far are durable. Returns `None` if the server has been
+    /// killed.
+    pub(super) async fn reply_when_durable<T>(&self, reply: Option<T>) -> Option<T> {
+        // The storage of a killed server may be closed, and `flushed` would then never return.
+        let reply = reply.filter(|_| !self.lab.is_killed())?;
+        self.persister().flushed().await;
+        (!self.lab.is_killed()).then_some(reply)
+    }
+
+    /// Sends a request as the lab does, with four differences. It is sent only to a member of
     /// this group, it carries the directory's id, a vote request waits until the candidate's own
     /// vote is durable, and a large request is sent apart from the heartbeats.
-    async fn send_when_allowed(self: Arc<Self>, Message { to, seq, request }: Message) {
-        #[cfg(feature = "disk")]
+    async fn send_when_allowed(self, Message { to, seq, request }: Message) {
         if !self.is_in_group(to).await {
             let term = match &request {
                 Request::RequestVote(args) => args.term,
@@ -133,12 +112,12 @@ impl Shared {
                 Request::InstallSnapshot(args) => args.term,
             };
             // A server of another group stays there, so ask it again only once per heartbeat.
-            tokio::time::sleep(crate::timing::HEARTBEAT_INTERVAL).await;
-            self.step(|core, _| core.no_answer(to, seq, term));
+            tokio::time::sleep(raft::timing::HEARTBEAT_INTERVAL).await;
+            self.lab.step(|core, _| core.no_answer(to, seq, term));
             return;
         }
         if matches!(request, Request::RequestVote(_)) {
-            self.persister.flushed().await;
+            self.persister().flushed().await;
         }
         let is_transfer = request.is_transfer();
         match request {
@@ -146,15 +125,17 @@ impl Shared {
             Request::InstallSnapshot(args) => self.send_snapshot(to, seq, args).await,
             Request::RequestVote(args) => {
                 let reply = self.peer(to).request_vote(context::current(), args).await;
-                let Ok(reply) = reply else { return self.handle_failure(to, seq, args.term).await };
-                self.step(|core, now| core.request_vote_reply(to, args.term, reply, now));
+                let Ok(reply) = reply else {
+                    return self.lab.handle_failure(to, seq, args.term).await;
+                };
+                self.lab.step(|core, now| core.request_vote_reply(to, args.term, reply, now));
             }
         }
     }
 
     /// Sends entries or a heartbeat. An entry that does not fit into one message is sent in pieces.
     async fn send_entries(
-        self: Arc<Self>,
+        self,
         to: ServerId,
         seq: u64,
         args: AppendEntriesArgs,
@@ -169,20 +150,20 @@ impl Shared {
         };
         match reply {
             Ok(LargeReply::Entry(reply)) if reply != AppendEntriesReply::REFUSAL => {
-                self.real_server_state().last_answers.record(to);
-                self.step(|core, now| core.append_entries_reply(to, sent, reply, now));
+                self.state.last_answers.record(to);
+                self.lab.step(|core, now| core.append_entries_reply(to, sent, reply, now));
             }
-            _ => self.handle_failure(to, seq, sent.term).await,
+            _ => self.lab.handle_failure(to, seq, sent.term).await,
         }
     }
 
-    async fn send_snapshot(self: Arc<Self>, to: ServerId, seq: u64, args: InstallSnapshotArgs) {
+    async fn send_snapshot(self, to: ServerId, seq: u64, args: InstallSnapshotArgs) {
         let sent = args.sent(seq);
         match self.send_pieces(to, LargeRequest::Snapshot(args)).await {
             Ok(LargeReply::Snapshot(reply)) if reply != InstallSnapshotReply::REFUSAL => {
-                let needs_another = self.step(|core, now| {
+                let needs_another = self.lab.step(|core, now| {
                     core.install_snapshot_reply(to, sent, reply, now);
-                    sent.term == core.current_term && core.needs_snapshot(to)
+                    sent.term == core.state().0 && needs_snapshot(core, to)
                 });
                 if needs_another == Some(true) {
                     tracing::warn!(
@@ -192,15 +173,12 @@ impl Shared {
                     );
                 }
             }
-            _ => self.handle_failure(to, seq, sent.term).await,
+            _ => self.lab.handle_failure(to, seq, sent.term).await,
         }
     }
 }
 
-impl Core {
-    /// Returns whether this server is the leader, and has discarded entries that `peer` needs next.
-    fn needs_snapshot(&self, peer: ServerId) -> bool {
-        matches!(&self.role, Role::Leader(leader)
-            if leader.progress[peer].next_index <= self.log.last_included_index())
-    }
+/// Returns whether `core` is the leader, and has discarded entries that `peer` needs next.
+fn needs_snapshot(core: &Core, peer: ServerId) -> bool {
+    core.progress_of(peer).is_some_and(|(_, next)| next <= core.log().last_included_index())
 }

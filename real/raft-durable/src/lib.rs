@@ -1,10 +1,11 @@
-//! Everything that Raft needs to run on real machines. The labs use none of it.
+//! Runs the Raft of Lab 2 on real machines. A [`DurableRaft`] wraps the lab's [`Raft`], and adds
+//! the following modules to it:
 //!
-//! * [`catch_up`] postpones compaction while a follower needs the log.
-//! * [`durable`] is the backend for a server with a disk.
-//! * [`peer`] adds the id of the sender's directory to Raft's requests.
-//! * [`pieces`] sends large entries and snapshots in several RPCs.
-//! * [`read_index`] answers reads without appending to the log.
+//! * `catch_up` postpones compaction while a follower needs the log.
+//! * `durable` sends requests and replies once the disk allows it, and saves snapshots.
+//! * `peer` adds the id of the sender's directory to Raft's requests.
+//! * `pieces` sends large entries and snapshots in several RPCs.
+//! * `read_index` answers reads without appending to the log.
 //! * `rejoin` lets a server whose disk was replaced or restored rejoin its group safely.
 //!
 //! # What waits for the disk
@@ -35,29 +36,44 @@
 //! A follower starts an election if heartbeats wait too long behind other data on their connection.
 //! So Raft opens its own connection to each peer, for heartbeats, votes and requests that are small
 //! enough to be repeated. Any larger request is a *transfer*. It goes through the end that the
-//! service has provided, which the service's clerks may use too. Flow control (`flow.rs`) allows
+//! service has provided, which the service's clerks may use too. The lab's flow control allows
 //! one transfer per follower at a time, and repeats it only if it fails.
+
+#![warn(clippy::disallowed_methods)]
 
 mod catch_up;
 mod durable;
 mod peer;
 mod pieces;
 mod read_index;
-#[cfg(feature = "disk")]
 mod rejoin;
 #[cfg(test)]
 mod tests;
 
-use std::sync::atomic::AtomicU64;
+use std::{
+    ops::RangeInclusive,
+    sync::{Arc, atomic::AtomicU64},
+};
 
-pub(crate) use self::durable::DurableBackend;
-#[cfg(feature = "disk")]
+use bytes::Bytes;
+use labgob::layout;
+use labrpc::Server;
+use raft::{ApplySender, Index, Persister, Raft, RaftEnd, ServerId, Status, Term, state::Core};
+
 pub use self::rejoin::{GroupReport, Mismatch};
-use crate::{Persister, RaftEnd, ServerId, node::Shared};
 
-/// The state that a real server has in addition to that of the labs.
+/// A Raft server whose storage may be a disk. Clones are handles to the same server.
+#[derive(Clone, Debug)]
+pub struct DurableRaft {
+    lab: Raft,
+    state: Arc<ServerState>,
+}
+
+/// The state that a real server has in addition to that of the lab.
 #[derive(Debug)]
-pub(crate) struct RealServerState {
+struct ServerState {
+    me: ServerId,
+    persister: Persister,
     /// The ends for everything but transfers, which have their own connections.
     peers: Vec<RaftEnd>,
     /// The ends for transfers.
@@ -67,39 +83,112 @@ pub(crate) struct RealServerState {
     newest_snapshot: AtomicU64,
     last_answers: catch_up::LastAnswers,
     pieces: pieces::PieceTransferState,
-    #[cfg(feature = "disk")]
+    /// `None` if the storage never loses data.
     rejoining: Option<rejoin::RejoinState>,
 }
 
-impl RealServerState {
-    #[cfg_attr(not(feature = "disk"), expect(unused_variables))]
-    pub(crate) fn new(peers: &[RaftEnd], persister: &Persister, me: ServerId) -> RealServerState {
+impl DurableRaft {
+    /// Starts a server like [`Raft::make`], but on any storage. Every peer must be a `DurableRaft`
+    /// too, and must be reachable through [`DurableRaft::add_services`].
+    ///
+    /// # Panics
+    /// If the saved state cannot be decoded, or belongs to a group of another size.
+    pub fn on_storage(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        apply: ApplySender,
+    ) -> DurableRaft {
         let transfer_peers: Vec<_> = peers.iter().cloned().map(RaftEnd::attended).collect();
-        let peers: Vec<_> =
+        let own_ends: Vec<_> =
             transfer_peers.iter().cloned().map(RaftEnd::with_own_connections).collect();
-        RealServerState {
+        let state = Arc::new(ServerState {
+            me,
+            persister: persister.clone(),
             reads: read_index::PendingReads::new(peers.len()),
             newest_snapshot: AtomicU64::new(0),
             last_answers: catch_up::LastAnswers::new(peers.len()),
             pieces: pieces::PieceTransferState::new(&transfer_peers),
-            #[cfg(feature = "disk")]
-            rejoining: rejoin::RejoinState::new(persister, &peers, me),
-            peers,
+            rejoining: rejoin::RejoinState::new(&persister, &own_ends, me),
+            peers: own_ends,
             transfer_peers,
-        }
+        });
+        let lab = Raft::with_backend(peers, me, persister, apply, state.clone());
+        let raft = DurableRaft { lab, state };
+        raft.start_polling_peers();
+        raft
     }
 
-    /// Returns whether the server's storage may be replaced or restored from an old copy.
-    pub(crate) fn may_lose_data(&self) -> bool {
-        #[cfg(feature = "disk")]
-        return self.rejoining.is_some();
-        #[cfg(not(feature = "disk"))]
-        false
+    /// Adds the three RPC services that the peers call to `server`: one for Raft's requests, one
+    /// for the pieces of large requests, and one for rejoining.
+    #[must_use]
+    pub fn add_services(&self, server: Server) -> Server {
+        server.with(self.raft_service()).with(self.piece_service()).with(self.rejoin_service())
+    }
+
+    /// Returns the lab's handle to this server. Its [`Raft::service`] panics. Its
+    /// [`Raft::snapshot`] is safe, but delays later saves until the snapshot is written.
+    pub fn lab(&self) -> &Raft {
+        &self.lab
+    }
+
+    /// Returns the server's storage.
+    pub fn persister(&self) -> &Persister {
+        &self.state.persister
+    }
+
+    /// Returns this server's position in the list of peers.
+    pub fn server_id(&self) -> ServerId {
+        self.state.me
+    }
+
+    /// Like [`Raft::start`]. Also refuses a command that exceeds the [limit](Persister::limited) of
+    /// the storage.
+    pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {
+        self.lab.start(command)
+    }
+
+    /// Returns the current term, and whether this server believes that it is the leader.
+    pub fn get_state(&self) -> (Term, bool) {
+        self.lab.get_state()
+    }
+
+    /// Like [`Raft::status`], but the role of a server that is not a full member of its group is
+    /// `waiting`, `learner` or `lost`.
+    pub fn status(&self) -> Option<Status> {
+        let status = self.lab.status()?;
+        let role = self.state.rejoining.as_ref().and_then(rejoin::RejoinState::non_member_role);
+        Some(Status { role: role.unwrap_or(status.role), ..status })
+    }
+
+    /// Returns the current term, and the indices of the entries that follow the snapshot.
+    pub fn term_and_log_indices(&self) -> (Term, RangeInclusive<Index>) {
+        let Status { term, first_index, last_index, .. } = self.lab.inspect(Core::status);
+        (term, first_index..=last_index)
+    }
+
+    /// Stops the server, like [`Raft::kill`].
+    pub fn kill(&self) {
+        self.lab.kill();
+    }
+
+    /// Waits until the server has been killed, or has stopped after a panic.
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
+    pub async fn stopped(&self) {
+        self.lab.stopped().await;
     }
 }
 
-impl Shared {
-    fn real_server_state(&self) -> &RealServerState {
-        self.backend.real_server()
-    }
+/// Returns the name and the [`layout`] of each type that this crate stores or sends, so that a test
+/// can notice a change of the data format or the protocol.
+pub fn layouts() -> [(&'static str, String); 5] {
+    [
+        ("Record", layout::<rejoin::Record>()),
+        ("RejoinServiceRequest", layout::<rejoin::RejoinServiceRequest>()),
+        ("RejoinServiceResponse", layout::<rejoin::RejoinServiceResponse>()),
+        ("PieceServiceRequest", layout::<pieces::PieceServiceRequest>()),
+        ("PieceServiceResponse", layout::<pieces::PieceServiceResponse>()),
+    ]
 }

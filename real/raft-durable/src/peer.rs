@@ -1,17 +1,16 @@
 //! Tells a peer which directory a request comes from. Raft's messages contain only the sender's
 //! server id, which a replaced server shares with its replacement.
 
+use raft::{
+    RaftEnd, ServerId,
+    rpc::{RaftServiceClient, RaftServiceRequest, RaftServiceResponse},
+};
 use tarpc::{
     client::{RpcError, stub::Stub},
     context::Context,
 };
 
-use super::RealServerState;
-use crate::{
-    RaftEnd, ServerId,
-    node::Shared,
-    rpc::{RaftServiceClient, RaftServiceRequest, RaftServiceResponse},
-};
+use crate::{DurableRaft, ServerState};
 
 /// Distinguishes the directories that have had the same server id. A server draws a random
 /// directory id when it recovers from a loss of data.
@@ -22,8 +21,7 @@ pub(super) const ORIGINAL_DIRECTORY: DirectoryId = 0;
 
 /// The endpoint through which a real server sends Raft's requests to one peer.
 pub(super) struct PeerEnd<'a> {
-    #[cfg_attr(not(feature = "disk"), expect(dead_code, reason = "only a disk has a directory"))]
-    state: &'a RealServerState,
+    state: &'a ServerState,
     end: &'a RaftEnd,
 }
 
@@ -32,7 +30,6 @@ impl Stub for PeerEnd<'_> {
     type Resp = RaftServiceResponse;
 
     async fn call(&self, context: Context, request: Self::Req) -> Result<Self::Resp, RpcError> {
-        #[cfg(feature = "disk")]
         if let Some(rejoining) = &self.state.rejoining
             && rejoining.directory_id() != ORIGINAL_DIRECTORY
         {
@@ -42,23 +39,22 @@ impl Stub for PeerEnd<'_> {
     }
 }
 
-impl Shared {
+impl DurableRaft {
     /// Returns the client for sending heartbeats and other small requests to the peer `to`.
     pub(super) fn peer(&self, to: ServerId) -> RaftServiceClient<PeerEnd<'_>> {
-        let state = self.real_server_state();
+        let state = &self.state;
         PeerEnd { state, end: &state.peers[to] }.into()
     }
 
     /// Returns the client for sending the peer `to` a request that must not delay heartbeats.
     pub(super) fn transfer_peer(&self, to: ServerId) -> RaftServiceClient<PeerEnd<'_>> {
-        let state = self.real_server_state();
+        let state = &self.state;
         PeerEnd { state, end: &state.transfer_peers[to] }.into()
     }
 
     /// Returns the id of this server's directory.
     pub(super) fn directory_id(&self) -> DirectoryId {
-        #[cfg(feature = "disk")]
-        if let Some(rejoining) = &self.real_server_state().rejoining {
+        if let Some(rejoining) = &self.state.rejoining {
             return rejoining.directory_id();
         }
         ORIGINAL_DIRECTORY

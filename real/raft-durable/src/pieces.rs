@@ -1,31 +1,22 @@
 //! Sends large requests in pieces, like the snapshot chunks of Figure 13. This keeps the encoding
 //! of a large payload from delaying heartbeats, and keeps each message small.
-//!
-//! A peer that does not offer the piece service is sent the whole request instead.
-
-use std::sync::Arc;
 
 use bytes::Bytes;
 use labrpc::Service;
+use raft::{
+    Index, RaftEnd, ServerId, Term, Time,
+    append_entries::{AppendEntriesArgs, AppendEntriesReply},
+    install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
+    state::Core,
+};
 use serde::{Deserialize, Serialize};
 use tarpc::{client::RpcError, context, server::Serve};
 use tokio::sync::Mutex;
 
-use super::peer::DirectoryId;
-use crate::{
-    Index, Raft, RaftEnd, ServerId, Term, Time,
-    append_entries::{AppendEntriesArgs, AppendEntriesReply},
-    install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
-    node::Shared,
-    ready::Request,
-    state::Core,
-};
+use crate::{DurableRaft, peer::DirectoryId};
 
 /// The maximum payload of one piece.
 const PIECE_BYTES: usize = 2 << 20;
-
-/// The largest payload that leaves room in one message for the other fields of its request.
-const UNSPLIT_BYTES_MAX: usize = labgob::ENCODED_BYTES_MAX - 1024;
 
 /// A request with a large payload.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -70,7 +61,7 @@ impl LargeRequest {
             }
             LargeRequest::Snapshot(_) => false,
         };
-        term < core.state().0 || index <= core.commit_index || has_entry
+        term < core.state().0 || index <= core.status().commit_index || has_entry
     }
 
     fn apply_to(self, core: &mut Core, now: Time) -> LargeReply {
@@ -151,10 +142,9 @@ impl PartialRequest {
     }
 }
 
-impl Raft {
-    /// Returns the RPC service through which peers send large requests. Real servers offer it in
-    /// addition to [`Raft::service`].
-    pub fn piece_service(&self) -> Service {
+impl DurableRaft {
+    /// Returns the RPC service through which peers send large requests.
+    pub(super) fn piece_service(&self) -> Service {
         let raft = self.clone();
         Service::new("PieceService", move |ctx, request| {
             PieceService::serve(raft.clone()).serve(ctx, request)
@@ -162,23 +152,17 @@ impl Raft {
     }
 }
 
-impl PieceService for Raft {
-    #[cfg_attr(not(feature = "disk"), expect(unused_variables))]
+impl PieceService for DurableRaft {
     async fn take(self, _: context::Context, directory: DirectoryId, piece: Piece) -> PieceReply {
-        #[cfg(feature = "disk")]
-        {
-            let (LargeRequest::Entry(AppendEntriesArgs { leader_id, .. })
-            | LargeRequest::Snapshot(InstallSnapshotArgs { leader_id, .. })) = piece.request;
-            let reply = self.shared.receive_piece(piece);
-            let reply = self.shared.unless_replaced(leader_id, directory, reply).await;
-            reply.unwrap_or(PieceReply::Refused)
-        }
-        #[cfg(not(feature = "disk"))]
-        self.shared.receive_piece(piece).await
+        let (LargeRequest::Entry(AppendEntriesArgs { leader_id, .. })
+        | LargeRequest::Snapshot(InstallSnapshotArgs { leader_id, .. })) = piece.request;
+        let reply = self.receive_piece(piece);
+        let reply = self.unless_replaced(leader_id, directory, reply).await;
+        reply.unwrap_or(PieceReply::Refused)
     }
 }
 
-impl Shared {
+impl DurableRaft {
     /// Sends a large request, and returns its reply.
     pub(super) async fn send_pieces(
         &self,
@@ -195,56 +179,25 @@ impl Shared {
                 done: end == payload.len(),
             };
             *piece.request.payload() = payload.slice(start..end);
-            let peer = &self.real_server_state().pieces.ends[to];
-            match peer.take(context::current(), self.directory_id(), piece).await {
-                Ok(PieceReply::All(reply)) => return Ok(reply),
-                Ok(PieceReply::Part(next)) => start = payload.len().min(next as usize),
-                Ok(PieceReply::Refused) => return Err(labrpc::no_answer()),
-                Err(error) => {
-                    let may_send_whole = start == 0 && payload.len() <= UNSPLIT_BYTES_MAX;
-                    if may_send_whole && self.lacks_piece_service(to, &request).await {
-                        break;
-                    }
-                    return Err(error);
-                }
+            let peer = &self.state.pieces.ends[to];
+            match peer.take(context::current(), self.directory_id(), piece).await? {
+                PieceReply::All(reply) => return Ok(reply),
+                PieceReply::Part(next) => start = payload.len().min(next as usize),
+                PieceReply::Refused => return Err(labrpc::no_answer()),
             }
         }
-        *request.payload() = payload;
-        let (peer, context) = (self.transfer_peer(to), context::current());
-        Ok(match request {
-            LargeRequest::Entry(args) => {
-                LargeReply::Entry(peer.append_entries(context, args).await?)
-            }
-            LargeRequest::Snapshot(args) => {
-                LargeReply::Snapshot(peer.install_snapshot(context, args).await?)
-            }
-        })
     }
 
-    /// Returns whether `to` answers a heartbeat, but not an empty piece of `request`, whose payload
-    /// has been removed. A failed piece alone does not show this, because it may have been lost.
-    async fn lacks_piece_service(&self, to: ServerId, request: &LargeRequest) -> bool {
-        let heartbeat = match request.clone() {
-            LargeRequest::Entry(args) => Request::AppendEntries(args),
-            LargeRequest::Snapshot(args) => Request::InstallSnapshot(args),
-        };
-        let Request::AppendEntries(heartbeat) = heartbeat.into_heartbeat() else { return false };
-        let piece = Piece { request: request.clone(), offset: 0, done: false };
-        let pieces = &self.real_server_state().pieces.ends[to];
-        self.transfer_peer(to).append_entries(context::current(), heartbeat).await.is_ok()
-            && pieces.take(context::current(), self.directory_id(), piece).await.is_err()
-    }
-
-    async fn receive_piece(self: &Arc<Self>, piece: Piece) -> PieceReply {
-        #[cfg(feature = "disk")]
-        if let Some(rejoining) = &self.real_server_state().rejoining
+    async fn receive_piece(&self, piece: Piece) -> PieceReply {
+        if let Some(rejoining) = &self.state.rejoining
             && !rejoining.wait_until_allowed_to_follow_leader().await
         {
             return PieceReply::Part(0);
         }
-        let mut incoming = self.real_server_state().pieces.incoming.lock().await;
+        let mut incoming = self.state.pieces.incoming.lock().await;
         let request = piece.request.clone();
         let early_reply = self
+            .lab
             .step(|core, now| request.needs_no_payload(core).then(|| request.apply_to(core, now)));
         let Some(early_reply) = early_reply else { return PieceReply::Refused };
         let reply = if early_reply.is_some() {
@@ -255,25 +208,25 @@ impl Shared {
             };
             if let LargeRequest::Snapshot(_) = request {
                 // Write the snapshot to its own file first, so that other saves can continue.
-                if let Some(durable) = self.persister.prepared(request.payload().clone()).await {
+                if let Some(durable) = self.persister().prepared(request.payload().clone()).await {
                     *request.payload() = durable;
                 }
             }
-            self.step(|core, now| request.apply_to(core, now))
+            self.lab.step(|core, now| request.apply_to(core, now))
         };
         self.reply_when_durable(reply).await.map_or(PieceReply::Refused, PieceReply::All)
     }
 }
 
-#[cfg(all(test, feature = "faults"))]
-impl Raft {
+#[cfg(test)]
+impl DurableRaft {
     /// Passes a request to this server as a single piece, and returns the reply.
     pub(crate) async fn receive_as_single_piece(
         &self,
         args: AppendEntriesArgs,
     ) -> AppendEntriesReply {
         let piece = Piece { request: LargeRequest::Entry(args), offset: 0, done: true };
-        match self.shared.receive_piece(piece).await {
+        match self.receive_piece(piece).await {
             PieceReply::All(LargeReply::Entry(reply)) => reply,
             other => panic!("expected an AppendEntries reply, but got {other:?}"),
         }
@@ -282,12 +235,12 @@ impl Raft {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::sync::Arc;
 
     use labrpc::{Latency, Network, Server};
+    use raft::{Persister, apply_channel, log::Entry};
 
     use super::*;
-    use crate::{Persister, apply_channel, log::Entry};
 
     fn snapshot_piece(term: Term, offset: u64, data: &'static str, done: bool) -> Piece {
         let (leader_id, last_included_index, last_included_term) = (1, 10, 1);
@@ -371,12 +324,12 @@ mod tests {
     async fn a_request_is_not_handled_before_its_last_piece() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
-        let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
-        let take = async |piece| raft.shared.receive_piece(piece).await;
+        let raft = DurableRaft::on_storage(ends.into(), 0, Persister::new(), apply_channel().0);
+        let take = async |piece| raft.receive_piece(piece).await;
         assert!(matches!(take(entry_piece(1, 1, 0, "old", true)).await, PieceReply::All(_)));
         assert_eq!(take(entry_piece(2, 1, 0, "ne", false)).await, PieceReply::Part(2));
         assert!(matches!(take(entry_piece(2, 1, 2, "w", true)).await, PieceReply::All(_)));
-        let stored = raft.shared.lock().core.log().entry(1).cloned();
+        let stored = raft.lab.inspect(|core| core.log().entry(1).cloned());
         assert_eq!(stored, Some(Entry { term: 2, command: "new".into() }));
         let mut part = snapshot_piece(2, 0, "sn", false);
         if let LargeRequest::Snapshot(args) = &mut part.request {
@@ -391,19 +344,19 @@ mod tests {
     async fn an_unneeded_request_is_answered_at_the_first_piece() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
-        let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
+        let raft = DurableRaft::on_storage(ends.into(), 0, Persister::new(), apply_channel().0);
         let Piece { request: mut committed, .. } = entry_piece(2, 1, 0, "x", true);
         if let LargeRequest::Entry(args) = &mut committed {
             args.leader_commit = 1;
         }
-        raft.shared.receive_piece(Piece { request: committed, offset: 0, done: true }).await;
+        raft.receive_piece(Piece { request: committed, offset: 0, done: true }).await;
         for (term, last_included_index) in [(1, 10), (2, 1)] {
             let mut part = snapshot_piece(term, 0, "sn", false);
             if let LargeRequest::Snapshot(args) = &mut part.request {
                 args.last_included_index = last_included_index;
             }
             let answer = PieceReply::All(LargeReply::Snapshot(InstallSnapshotReply { term: 2 }));
-            assert_eq!(raft.shared.receive_piece(part).await, answer, "term {term}");
+            assert_eq!(raft.receive_piece(part).await, answer, "term {term}");
         }
     }
 
@@ -412,16 +365,13 @@ mod tests {
     async fn a_piece_without_an_entry_is_answered_like_a_heartbeat() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
-        let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
+        let raft = DurableRaft::on_storage(ends.into(), 0, Persister::new(), apply_channel().0);
         let mut piece = entry_piece(1, 1, 0, "", false);
         if let LargeRequest::Entry(args) = &mut piece.request {
             args.entries.clear();
         }
         let answer = AppendEntriesReply { term: 1, success: true, conflict: None };
-        assert_eq!(
-            raft.shared.receive_piece(piece).await,
-            PieceReply::All(LargeReply::Entry(answer))
-        );
+        assert_eq!(raft.receive_piece(piece).await, PieceReply::All(LargeReply::Entry(answer)));
     }
 
     /// A peer that loses the first piece, as if it had been restarted.
@@ -455,80 +405,16 @@ mod tests {
         let ends = ["0", "1"].map(|name| net.make_end(name));
         net.connect("1", "1");
         net.enable("1", true);
-        let raft =
-            Raft::make(ends.map(|end| end.client()).into(), 0, Persister::new(), apply_channel().0);
+        let raft = DurableRaft::on_storage(
+            ends.map(|end| end.client()).into(),
+            0,
+            Persister::new(),
+            apply_channel().0,
+        );
         let length = 2 * PIECE_BYTES + 5;
         let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
         *request.payload() = vec![7; length].into();
-        let reply = raft.shared.send_pieces(1, request).await.expect("the peer is reachable");
+        let reply = raft.send_pieces(1, request).await.expect("the peer is reachable");
         assert_eq!(reply, LargeReply::Snapshot(InstallSnapshotReply { term: length as Term }));
-    }
-
-    /// Returns a network, a server on it, and that server's peer 1, which offers the services of a
-    /// real server or only those of the labs.
-    fn sender_and_peer(offers_pieces: bool) -> (Network, Raft, Raft) {
-        let net = Network::new(1, Latency::None);
-        let [sender, peer] = ["sender", "peer"].map(|name| {
-            let ends = [0, 1].map(|to| net.make_end(format!("{name} to {to}")).client());
-            Raft::make(ends.into(), 0, Persister::new(), apply_channel().0)
-        });
-        let services = Server::new().with(peer.service());
-        let services = if offers_pieces { services.with(peer.piece_service()) } else { services };
-        net.add_server("1", services);
-        net.connect("sender to 1", "1");
-        net.enable("sender to 1", true);
-        (net, sender, peer)
-    }
-
-    /// The network loses either the large requests or all requests, as if the peer were down.
-    #[tokio::test(start_paused = true)]
-    async fn a_lost_first_piece_does_not_trigger_an_unsplit_resend() {
-        for lost_from_bytes in [PIECE_BYTES, 0] {
-            let (net, sender, _peer) = sender_and_peer(true);
-            net.keep_requests_from("sender to 1", lost_from_bytes);
-            let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
-            *request.payload() = vec![7; 2 * PIECE_BYTES].into();
-            sender.shared.send_pieces(1, request).await.expect_err("the first piece is lost");
-            let lost = net.kept_bytes("sender to 1");
-            assert!(lost.iter().all(|bytes| *bytes < 2 * PIECE_BYTES), "lost requests: {lost:?}");
-        }
-    }
-
-    /// Encoding such a request would panic. The test needs little memory, because the pages of a
-    /// zeroed vector are allocated only when they are used.
-    #[tokio::test(start_paused = true)]
-    async fn a_request_that_exceeds_one_message_is_never_sent_whole() {
-        let (_net, sender, _peer) = sender_and_peer(false);
-        let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
-        *request.payload() = vec![0; labgob::ENCODED_BYTES_MAX].into();
-        sender.shared.send_pieces(1, request).await.expect_err("the peer takes no pieces");
-    }
-
-    /// A lost piece must not cause the whole request to be sent at once. Only a peer without the
-    /// piece service is sent an unsplit request. Here, such a peer replaces the original peer
-    /// during the second piece.
-    #[tokio::test(start_paused = true)]
-    async fn a_lost_piece_does_not_trigger_an_unsplit_resend() {
-        let (net, peer) = (Network::new(1, Latency::None), PeerThatLosesFirstPiece::default());
-        let [old, new] = ["old", "new"].map(|name| {
-            let ends = [0, 1].map(|to| net.make_end(format!("{name} to {to}")).client());
-            Raft::make(ends.into(), 0, Persister::new(), apply_channel().0)
-        });
-        let (replaced, is_second, stored) =
-            (net.clone(), AtomicBool::new(false), old.shared.persister.clone());
-        let service = Service::new("PieceService", move |ctx, request| {
-            if is_second.swap(true, Ordering::Relaxed) {
-                replaced.add_server("1", Server::new().with(old.service()));
-            }
-            peer.clone().serve().serve(ctx, request)
-        });
-        net.add_server("1", Server::new().with(service));
-        net.connect("new to 1", "1");
-        net.enable("new to 1", true);
-        let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
-        *request.payload() = vec![7; 2 * PIECE_BYTES].into();
-        new.shared.send_pieces(1, request.clone()).await.expect_err("the second piece is lost");
-        new.shared.send_pieces(1, request).await.expect("the whole request is accepted");
-        assert_eq!(stored.snapshot_size(), 2 * PIECE_BYTES);
     }
 }

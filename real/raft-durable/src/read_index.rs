@@ -11,19 +11,20 @@ mod tests;
 
 use std::{
     mem,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use raft::{
+    Index, ServerId, Status, append_entries::AppendEntriesArgs, state::Core,
+    timing::ELECTION_TIMEOUT,
+};
 use tarpc::context;
 use tokio::{
     sync::{Semaphore, mpsc, oneshot},
     time::timeout,
 };
 
-use crate::{
-    Index, Raft, ServerId, append_entries::AppendEntriesArgs, node::Shared, state::Core,
-    timing::ELECTION_TIMEOUT,
-};
+use crate::DurableRaft;
 
 /// The maximum number of rounds in which one peer has been asked and has not answered yet. Rounds
 /// follow each other at the pace of the fastest majority, which would flood a slower peer's link.
@@ -56,7 +57,7 @@ struct ReadQueue {
     is_confirming: bool,
 }
 
-impl Raft {
+impl DurableRaft {
     /// Returns the index that the service must have applied before it answers a read that has
     /// already arrived.
     ///
@@ -69,23 +70,21 @@ impl Raft {
     pub async fn read_index(&self) -> Option<Index> {
         let (sender, answer) = oneshot::channel();
         let is_confirming = {
-            let mut waiting = self.shared.real_server_state().reads.lock_queue();
+            let mut waiting = self.state.reads.lock_queue();
             waiting.reads.push(sender);
             mem::replace(&mut waiting.is_confirming, true)
         };
         if !is_confirming {
-            tokio::spawn(self.shared.clone().confirm_reads());
+            tokio::spawn(self.clone().confirm_reads());
         }
         answer.await.ok().flatten()
     }
-}
 
-impl Shared {
     /// Runs rounds of heartbeats for as long as reads are waiting.
-    async fn confirm_reads(self: Arc<Self>) {
+    async fn confirm_reads(self) {
         loop {
             let reads = {
-                let mut waiting = self.real_server_state().reads.lock_queue();
+                let mut waiting = self.state.reads.lock_queue();
                 waiting.is_confirming = !waiting.reads.is_empty();
                 mem::take(&mut waiting.reads)
             };
@@ -107,14 +106,13 @@ impl Shared {
 
     /// Returns the current commit index, if a majority confirms that this server is still the
     /// leader.
-    async fn confirm_leadership(self: Arc<Self>) -> Option<Index> {
-        let (heartbeat, majority, me) = {
-            let core = &self.lock().core;
-            (core.leadership_check_heartbeat()?, core.majority(), core.me)
-        };
+    async fn confirm_leadership(self) -> Option<Index> {
+        let me = self.server_id();
+        let (heartbeat, majority) =
+            self.lab.inspect(|core| Some((leadership_check_heartbeat(core)?, core.majority())))?;
         let index = heartbeat.leader_commit;
         let (confirmation, mut confirmed) = mpsc::unbounded_channel();
-        for peer in (0..self.peers.len()).filter(|&peer| peer != me) {
+        for peer in (0..self.state.peers.len()).filter(|&peer| peer != me) {
             let (heartbeat, confirmation) = (heartbeat.clone(), confirmation.clone());
             tokio::spawn(self.clone().ask_for_confirmation(peer, heartbeat, confirmation));
         }
@@ -128,14 +126,14 @@ impl Shared {
     /// Sends `heartbeat` to `peer`, and reports on `confirmation` if the peer is still in its term.
     /// Sends nothing if the round ends while the peer has too many unanswered heartbeats.
     async fn ask_for_confirmation(
-        self: Arc<Self>,
+        self,
         peer: ServerId,
         heartbeat: AppendEntriesArgs,
         confirmation: mpsc::UnboundedSender<()>,
     ) {
         let _permit = tokio::select! {
             biased;
-            permit = self.real_server_state().reads.permits[peer].acquire() => permit,
+            permit = self.state.reads.permits[peer].acquire() => permit,
             () = confirmation.closed() => return,
         };
         let (term, peer) = (heartbeat.term, self.peer(peer));
@@ -149,20 +147,18 @@ impl Shared {
     }
 }
 
-impl Core {
-    /// Returns a heartbeat for confirming leadership, or `None` if this server is not the leader.
-    /// Also returns `None` before its first commit in this term, because its commit index may then
-    /// be out of date (§8).
-    fn leadership_check_heartbeat(&self) -> Option<AppendEntriesArgs> {
-        let (term, is_leader) = self.state();
-        let index = self.commit_index;
-        (is_leader && self.log.term(index) == Some(term)).then(|| AppendEntriesArgs {
-            term,
-            leader_id: self.me,
-            prev_log_index: index,
-            prev_log_term: term,
-            entries: Vec::new(),
-            leader_commit: index,
-        })
-    }
+/// Returns a heartbeat for confirming leadership, or `None` if this server is not the leader.
+/// Also returns `None` before its first commit in this term, because its commit index may then
+/// be out of date (§8).
+fn leadership_check_heartbeat(core: &Core) -> Option<AppendEntriesArgs> {
+    let (term, is_leader) = core.state();
+    let Status { server, commit_index: index, .. } = core.status();
+    (is_leader && core.log().term(index) == Some(term)).then(|| AppendEntriesArgs {
+        term,
+        leader_id: server,
+        prev_log_index: index,
+        prev_log_term: term,
+        entries: Vec::new(),
+        leader_commit: index,
+    })
 }

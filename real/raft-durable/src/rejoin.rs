@@ -1,7 +1,7 @@
 //! How a real server rejoins its group when it starts. Its disk may have been replaced, restored or
 //! damaged, so it first asks the other servers for their state. [`recovery`] has the rule for
-//! rejoining and its proof, and this file adds the clock, the network and the disk. The labs'
-//! storage never loses data, so the labs skip this step.
+//! rejoining and its proof, and this file adds the clock, the network and the disk. Storage that is
+//! not [replaceable](Persister::replaceable) needs none of this.
 
 mod group;
 mod record;
@@ -13,32 +13,34 @@ use std::{
     future::pending,
     path::Path,
     pin::pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use labrpc::{ClientEnd, End, Service};
+use raft::{
+    Persister, RaftEnd, Refusal, ServerId, Time,
+    append_entries::AppendEntriesReply,
+    install_snapshot::InstallSnapshotReply,
+    request_vote::RequestVoteReply,
+    rpc::{RaftService, RaftServiceRequest, RaftServiceResponse},
+    state::Core,
+};
 use tarpc::{client::RpcError, context, server::Serve};
 use tokio::{
     sync::{Notify, watch},
     time::{Instant, sleep_until, timeout, timeout_at},
 };
 
+pub(super) use self::record::Record;
 pub use self::{group::GroupReport, record::Mismatch};
 use self::{
-    record::{Membership, Record},
-    recovery::{Answer, Question, Recovery},
+    record::Membership,
+    recovery::{Answer, Question, Recovery, log_end},
 };
-use super::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 use crate::{
-    Persister, Raft, RaftEnd, ServerId, Time,
-    append_entries::AppendEntriesReply,
-    install_snapshot::InstallSnapshotReply,
-    node::Shared,
-    request_vote::RequestVoteReply,
-    rpc::{RaftService, RaftServiceRequest, RaftServiceResponse},
-    state::Core,
-    stopping::Refusal,
+    DurableRaft,
+    peer::{DirectoryId, ORIGINAL_DIRECTORY},
 };
 
 /// How often a server asks its peers for their state, until it may start elections.
@@ -61,7 +63,7 @@ const MAJORITY_LOST_DATA_MESSAGE: &str = "most servers of this group have lost d
     group with --accept-loss. They then continue from the most complete surviving log";
 
 #[tarpc::service]
-trait RejoinService {
+pub(super) trait RejoinService {
     /// Asks another server of the group for its state.
     async fn rejoin(question: Question) -> Answer;
     /// Handles a Raft request from a server that has recovered, and so has a new directory id.
@@ -154,6 +156,11 @@ impl RejoinState {
         RejoinClient::from(end.untyped().client()).raft(context, self.directory_id(), request).await
     }
 
+    /// Returns whether the recovery rule allows the server to start an election.
+    pub(super) fn may_campaign(&self) -> bool {
+        self.lock_recovery().may_campaign()
+    }
+
     /// Returns the role to report for a server that is not a full member yet.
     pub(super) fn non_member_role(&self) -> Option<&'static str> {
         let recovery = self.lock_recovery();
@@ -188,32 +195,19 @@ impl RejoinState {
     }
 }
 
-impl Shared {
+impl DurableRaft {
     /// Starts the task that asks the other servers for their state, unless the storage never loses
     /// data.
-    pub(super) fn start_polling_peers(self: Arc<Self>) {
-        if self.real_server_state().rejoining.is_some() {
-            tokio::spawn(self.poll_peers_forever());
-        }
-    }
-
-    /// Keeps a server from standing for election before the recovery rule allows it.
-    pub(super) fn postpone_election_while_rejoining(&self) {
-        if self
-            .real_server_state()
-            .rejoining
-            .as_ref()
-            .is_some_and(|rejoining| !rejoining.lock_recovery().may_campaign())
-        {
-            let now = self.now();
-            self.lock().core.reset_election_timer(now);
+    pub(super) fn start_polling_peers(&self) {
+        if self.state.rejoining.is_some() {
+            tokio::spawn(self.clone().poll_peers_forever());
         }
     }
 
     /// Returns whether Raft's requests may be sent to `server`. If it is not yet known to belong to
     /// this group, asks that server first.
-    pub(super) async fn is_in_group(self: &Arc<Self>, server: ServerId) -> bool {
-        let Some(rejoining) = &self.real_server_state().rejoining else { return true };
+    pub(super) async fn is_in_group(&self, server: ServerId) -> bool {
+        let Some(rejoining) = &self.state.rejoining else { return true };
         if !rejoining.lock_recovery().may_send_to(server) {
             self.clone().ask_peer_for_state(server).await;
         }
@@ -223,12 +217,12 @@ impl Shared {
     /// Runs the handler of a request from `server`, and returns its reply. Returns `None` if the
     /// request's `directory` is not the one at that server's address.
     pub(super) async fn unless_replaced<T>(
-        self: &Arc<Self>,
+        &self,
         server: ServerId,
         directory: DirectoryId,
         handler: impl Future<Output = T>,
     ) -> Option<T> {
-        let Some(rejoining) = &self.real_server_state().rejoining else {
+        let Some(rejoining) = &self.state.rejoining else {
             return Some(handler.await);
         };
         let is_found = || rejoining.lock_recovery().has_found(server, directory);
@@ -245,13 +239,13 @@ impl Shared {
 
     /// Applies the recovery rule and asks the peers for their state at intervals, until the server
     /// is killed.
-    async fn poll_peers_forever(self: Arc<Self>) {
-        let Some(rejoining) = &self.real_server_state().rejoining else { return };
+    async fn poll_peers_forever(self) {
+        let Some(rejoining) = &self.state.rejoining else { return };
         let (mut last_asked, mut recorded_saves) = (None::<Instant>, 0);
         // Ask the peers for their state without a pause in the first rounds, so that a restart is
         // as fast as possible.
         let (mut asked_round, mut first_paused_round) = (0, 2);
-        while !self.is_killed() {
+        while !self.lab.is_killed() {
             let has_saved = self.advance_recovery_and_save(rejoining).await;
             let (round, may_campaign, record) = {
                 let recovery = rejoining.lock_recovery();
@@ -285,18 +279,18 @@ impl Shared {
             for server in unanswered {
                 tokio::spawn(self.clone().ask_peer_for_state(server));
             }
-            if may_campaign && self.persister.saves() > recorded_saves && !self.is_killed() {
+            if may_campaign && self.persister().saves() > recorded_saves && !self.lab.is_killed() {
                 // The note file records the length of the log whenever it is written, so rewriting
                 // it lets the next start detect a log that was truncated in the meantime.
-                recorded_saves = self.persister.saves();
-                self.persister.save_note(record.encode().into()).await;
+                recorded_saves = self.persister().saves();
+                self.persister().save_note(record.encode().into()).await;
             }
         }
     }
 
     /// Asks `server` for its state, and passes the answer or the failure to the recovery rule.
-    async fn ask_peer_for_state(self: Arc<Self>, server: ServerId) {
-        let Some(rejoining) = &self.real_server_state().rejoining else { return };
+    async fn ask_peer_for_state(self, server: ServerId) {
+        let Some(rejoining) = &self.state.rejoining else { return };
         let Some(peer) = rejoining.peers.get(server) else { return };
         let (asked_at, question) = {
             let recovery = rejoining.lock_recovery();
@@ -331,29 +325,29 @@ impl Shared {
 
     /// Applies the recovery rule, and saves the record if it has changed. Returns whether the
     /// record was saved.
-    async fn advance_recovery_and_save(self: &Arc<Self>, rejoining: &RejoinState) -> bool {
+    async fn advance_recovery_and_save(&self, rejoining: &RejoinState) -> bool {
         self.update_recovery(rejoining, Recovery::advance);
         let Some(record) = rejoining.lock_recovery().unsaved_record() else { return false };
-        self.persister.flushed().await;
-        if self.is_killed() {
+        self.persister().flushed().await;
+        if self.lab.is_killed() {
             return false;
         }
         if record.membership == Membership::Member {
-            self.persister.adopt_copy();
+            self.persister().adopt_copy();
         }
         let stored = rejoining.lock_recovery().record_to_store(record);
-        self.persister.save_note(stored.encode().into()).await;
+        self.persister().save_note(stored.encode().into()).await;
         self.update_recovery(rejoining, |recovery, _, _| recovery.mark_record_saved(record));
         true
     }
 
     /// Changes the recovery state together with the core, and logs what the operator should know.
     fn update_recovery(
-        self: &Arc<Self>,
+        &self,
         rejoining: &RejoinState,
         change: impl FnOnce(&mut Recovery, &mut Core, Time),
     ) {
-        self.step(|core, now| {
+        self.lab.step(|core, now| {
             let mut recovery = rejoining.lock_recovery();
             let (membership, was_lost) =
                 (recovery.membership_record().membership, recovery.majority_has_lost_data());
@@ -389,10 +383,10 @@ fn log_membership_change(before: Membership, now: Membership) {
     }
 }
 
-impl Raft {
+impl DurableRaft {
     /// Checks that the directory of server `me` and its list of peers belong together. This check
     /// changes no file, so call it before [`Persister::open`]. Peers that do not answer within a
-    /// second are ignored, so the running server checks again: see [`Raft::mismatch`].
+    /// second are ignored, so the running server checks again: see [`DurableRaft::mismatch`].
     ///
     /// # Errors
     /// If the directory or the peers belong to another group.
@@ -434,23 +428,23 @@ impl Raft {
     /// # Cancel safety
     /// The future only waits, so it can be dropped at any time.
     pub async fn mismatch(&self) -> Mismatch {
-        let Some(rejoining) = &self.shared.real_server_state().rejoining else {
+        let Some(rejoining) = &self.state.rejoining else {
             return pending().await;
         };
         rejoining.wait_for(Recovery::group_mismatch_error).await
     }
 
-    /// The RPC service that answers other servers when they start. Real servers offer it in
-    /// addition to [`Raft::service`].
-    pub fn rejoin_service(&self) -> Service {
+    /// Returns the RPC service that answers other servers when they start.
+    pub(super) fn rejoin_service(&self) -> Service {
         let raft = self.clone();
         Service::new("RejoinService", move |ctx, request| {
             RejoinService::serve(raft.clone()).serve(ctx, request)
         })
     }
 
-    /// Like [`Raft::service`], but refuses the requests that the recovery rule forbids.
-    pub(super) fn service_while_rejoining(&self) -> Service {
+    /// Like [`raft::Raft::service`], but waits for the disk, and refuses the requests that the
+    /// recovery rule forbids.
+    pub(super) fn raft_service(&self) -> Service {
         let raft = self.clone();
         Service::new("RaftService", move |ctx, request| {
             let raft = raft.clone();
@@ -460,7 +454,7 @@ impl Raft {
 
     /// Returns whether the recovery rule allows this server to handle `request`.
     async fn may_handle(&self, request: &RaftServiceRequest) -> bool {
-        let Some(rejoining) = &self.shared.real_server_state().rejoining else { return true };
+        let Some(rejoining) = &self.state.rejoining else { return true };
         let follows = rejoining.wait_until_allowed_to_follow_leader().await;
         match request {
             RaftServiceRequest::RequestVote { args } => {
@@ -487,7 +481,7 @@ fn sender_and_refusal(request: &RaftServiceRequest) -> (ServerId, RaftServiceRes
     }
 }
 
-impl RejoinService for Raft {
+impl RejoinService for DurableRaft {
     async fn raft(
         self,
         context: context::Context,
@@ -499,31 +493,32 @@ impl RejoinService for Raft {
             if !self.may_handle(&request).await {
                 return None;
             }
-            RaftService::serve(self.clone()).serve(context, request).await.ok()
+            let reply = RaftService::serve(self.lab.clone()).serve(context, request).await;
+            self.reply_when_durable(reply.ok()).await
         };
-        self.shared.unless_replaced(sender, directory, handler).await.flatten().unwrap_or(refusal)
+        self.unless_replaced(sender, directory, handler).await.flatten().unwrap_or(refusal)
     }
 
     async fn rejoin(self, _: context::Context, question: Question) -> Answer {
-        if let Some(rejoining) = &self.shared.real_server_state().rejoining
+        if let Some(rejoining) = &self.state.rejoining
             && rejoining.lock_recovery().should_ask_back(&question)
         {
-            tokio::spawn(self.shared.clone().ask_peer_for_state(question.server));
+            tokio::spawn(self.clone().ask_peer_for_state(question.server));
         }
-        let answer = self.shared.step(|core, _| match &self.shared.real_server_state().rejoining {
+        let answer = self.lab.step(|core, _| match &self.state.rejoining {
             Some(rejoining) => rejoining.lock_recovery().answer_state_request(&question, core),
             None => {
-                let record = Record::new(Membership::Member, core.servers);
+                let record = Record::new(Membership::Member, self.state.peers.len());
                 Answer {
                     record,
-                    term: core.current_term,
-                    log_end: core.log_end(),
+                    term: core.state().0,
+                    log_end: log_end(core),
                     acknowledged: None,
                     found_directory: Some(question.record.directory),
                 }
             }
         });
-        match self.shared.reply_when_durable(answer).await {
+        match self.reply_when_durable(answer).await {
             Some(answer) => answer,
             // Every `Answer` is a promise, so a killed server stays silent and the call times out.
             None => pending().await,

@@ -269,6 +269,16 @@ impl Persister {
         false
     }
 
+    /// Returns whether this is storage as in the labs: in memory, never replaced, and without a
+    /// limit. Any other storage requires the crate `raft-durable`.
+    pub fn is_plain_memory(&self) -> bool {
+        #[cfg(feature = "disk")]
+        if self.is_on_disk() || self.is_replaceable() {
+            return false;
+        }
+        self.bytes_max.is_none()
+    }
+
     /// Passes `update` the layout that a service has recorded for the commands in this storage's
     /// directory, and records the layout that it returns. Returns whether there is a directory.
     ///

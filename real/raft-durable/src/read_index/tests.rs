@@ -2,16 +2,15 @@
 //! whose replies reflect their state when the request arrives and take 20 ms to return.
 
 use std::{
-    sync::atomic::{AtomicBool, AtomicU64, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
 use labrpc::{Latency, Network, Server, Service};
-use tarpc::server::Serve;
-use tokio::time::sleep;
-
-use super::*;
-use crate::{
+use raft::{
     ApplyMsg, ApplyReceiver, Persister, Term,
     append_entries::AppendEntriesReply,
     apply_channel,
@@ -20,6 +19,10 @@ use crate::{
     request_vote::{RequestVoteArgs, RequestVoteReply},
     rpc::RaftService,
 };
+use tarpc::server::Serve;
+use tokio::time::sleep;
+
+use super::*;
 
 const REPLY_DELAY: Duration = Duration::from_millis(20);
 
@@ -66,7 +69,7 @@ impl RaftService for MockPeer {
 }
 
 struct Fixture {
-    raft: Raft,
+    raft: DurableRaft,
     applied: ApplyReceiver,
     /// The term of both peers.
     peers: MockPeer,
@@ -84,14 +87,15 @@ impl Fixture {
             });
             net.add_server(name, Server::new().with(service));
         }
-        let end = |name: &str| -> crate::RaftEnd {
+        let end = |name: &str| -> raft::RaftEnd {
             let end = net.make_end(name);
             net.connect(name, name);
             net.enable(name, true);
             end.client()
         };
         let (sender, applied) = apply_channel();
-        let raft = Raft::make(["0", "1", "2"].map(end).into(), 0, Persister::new(), sender);
+        let raft =
+            DurableRaft::on_storage(["0", "1", "2"].map(end).into(), 0, Persister::new(), sender);
         let fixture = Fixture { raft, applied, peers, net };
         fixture.wait_until_leader().await;
         fixture.commit(1).await;
@@ -100,6 +104,7 @@ impl Fixture {
 
     async fn wait_until_leader(&self) {
         self.raft
+            .lab()
             .watch_state()
             .wait_for(|(_, is_leader)| *is_leader)
             .await
@@ -257,6 +262,7 @@ async fn a_new_leader_answers_after_its_first_commit() {
     fixture.elect_another_leader();
     fixture
         .raft
+        .lab()
         .watch_state()
         .wait_for(|(_, is_leader)| !is_leader)
         .await

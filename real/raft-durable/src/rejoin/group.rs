@@ -3,6 +3,7 @@
 use std::future::pending;
 
 use labrpc::End;
+use raft::ServerId;
 use tarpc::context;
 
 use super::{
@@ -10,14 +11,14 @@ use super::{
     record::{Membership, Record},
     recovery::{Question, Recovery},
 };
-use crate::{Raft, ServerId};
+use crate::DurableRaft;
 
 /// What a server knows about its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupReport {
     /// Whether the server knows that its group has been founded.
     pub is_founded: bool,
-    /// The [id](Raft::group_id) of a founded group. It is `None` while a server on an empty
+    /// The [id](DurableRaft::group_id) of a founded group. It is `None` while a server on an empty
     /// directory has not learned it, and until a group of data format 1 or 2 has drawn one.
     pub id: Option<u64>,
     /// The number of servers in the group.
@@ -25,7 +26,7 @@ pub struct GroupReport {
 }
 
 impl GroupReport {
-    /// Asks a server that offers [`Raft::rejoin_service`]. Returns `None` if the call fails.
+    /// Asks the [`DurableRaft`] at `server`. Returns `None` if the call fails.
     ///
     /// # Cancel safety
     /// The future changes nothing, so it can be dropped at any time.
@@ -42,42 +43,37 @@ impl GroupReport {
     }
 }
 
-impl Raft {
-    /// Lets a server whose storage is [`awaiting_init`](crate::Persister::awaiting_init) found its
+impl DurableRaft {
+    /// Lets a server whose storage is [`awaiting_init`](raft::Persister::awaiting_init) found its
     /// group, which it does only if no server of the group has data.
     pub fn allow_founding(&self) {
-        if let Some(rejoining) = &self.shared.real_server_state().rejoining {
+        if let Some(rejoining) = &self.state.rejoining {
             rejoining.lock_recovery().allow_founding();
         }
     }
 
     /// Waits until this server knows that its group has been founded. Returns at once if the
-    /// storage is not [replaceable](crate::Persister::replaceable).
+    /// storage is not [replaceable](raft::Persister::replaceable).
     ///
     /// # Cancel safety
     /// The future only waits, so it can be dropped at any time.
     pub async fn founded(&self) {
-        let Some(rejoining) = &self.shared.real_server_state().rejoining else { return };
+        let Some(rejoining) = &self.state.rejoining else { return };
         let is_founded =
             |recovery: &Recovery| recovery.membership_record().membership.knows_group_has_formed();
         rejoining.wait_for(|recovery| is_founded(recovery).then_some(())).await;
     }
 
     /// Waits until the group has been founded, and returns its random id. Never returns if the
-    /// storage is not [replaceable](crate::Persister::replaceable).
+    /// storage is not [replaceable](raft::Persister::replaceable).
     ///
     /// # Cancel safety
     /// The future only waits, so it can be dropped at any time.
     pub async fn group_id(&self) -> u64 {
-        let Some(rejoining) = &self.shared.real_server_state().rejoining else {
+        let Some(rejoining) = &self.state.rejoining else {
             return pending().await;
         };
         rejoining.wait_for(|recovery| recovery.membership_record().final_group_id()).await
-    }
-
-    /// Returns this server's position in the list of peers.
-    pub fn server_id(&self) -> ServerId {
-        self.shared.lock().core.me
     }
 
     /// Returns whether the server at the address of peer `server` has proved that it belongs to
@@ -86,16 +82,15 @@ impl Raft {
     /// # Cancel safety
     /// The peer's answer is recorded even if the future is dropped.
     pub async fn verify_peer(&self, server: ServerId) -> bool {
-        let Some(rejoining) = &self.shared.real_server_state().rejoining else { return true };
+        let Some(rejoining) = &self.state.rejoining else { return true };
         let is_verified = || rejoining.lock_recovery().may_forward_to(server);
         is_verified()
-            || tokio::spawn(self.shared.clone().ask_peer_for_state(server)).await.is_ok()
-                && is_verified()
+            || tokio::spawn(self.clone().ask_peer_for_state(server)).await.is_ok() && is_verified()
     }
 
     /// Returns the peers at whose addresses a server of another group has answered.
     pub fn foreign_peers(&self) -> Vec<ServerId> {
-        let rejoining = self.shared.real_server_state().rejoining.as_ref();
+        let rejoining = self.state.rejoining.as_ref();
         rejoining.map_or(Vec::new(), |rejoining| rejoining.lock_recovery().foreign_peers())
     }
 }

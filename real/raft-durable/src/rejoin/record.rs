@@ -3,7 +3,7 @@
 use labgob::{DecodeError, Tag};
 use serde::{Deserialize, Serialize};
 
-use crate::real_server::peer::{DirectoryId, ORIGINAL_DIRECTORY};
+use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 
 /// The tag of a stored [`Record`].
 const RECORD_TAG: Tag = Tag::new("raft::Record 4");
@@ -109,7 +109,7 @@ pub enum Mismatch {
 /// A server's membership state and its group. It is stored in the note, a small file next to the
 /// log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Record {
+pub(crate) struct Record {
     pub(super) membership: Membership,
     pub(super) identity: Identity,
     pub(super) directory: DirectoryId,

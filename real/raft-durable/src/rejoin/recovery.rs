@@ -97,22 +97,18 @@
 //! draws. If all directories of a group are emptied, nothing is left to tell it from a new group.
 //! So a server can be told to stay empty until the operator allows it to become a founder.
 
+use raft::{Index, ServerId, Term, Time, request_vote::RequestVoteArgs, state::Core};
 use serde::{Deserialize, Serialize};
 
 use super::record::{GroupId, Identity, Membership, Mismatch, Record};
-use crate::{
-    Index, ServerId, Term, Time,
-    real_server::peer::{DirectoryId, ORIGINAL_DIRECTORY},
-    request_vote::RequestVoteArgs,
-    state::{Core, Role},
-};
+use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 
 /// The term and index of a log's last entry. The greater value is more up-to-date (§5.4.1).
 pub(super) type LogEnd = (Term, Index);
 
 /// A request that asks another server of the group for its state. The reply is an `Answer`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Question {
+pub(crate) struct Question {
     /// The server that asks.
     pub(super) server: ServerId,
     pub(super) record: Record,
@@ -121,7 +117,7 @@ pub(super) struct Question {
 /// The reply to a `Question`. It contains the state of the replying server at the moment when it is
 /// asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Answer {
+pub(crate) struct Answer {
     pub(super) record: Record,
     pub(super) term: Term,
     pub(super) log_end: LogEnd,
@@ -359,23 +355,18 @@ impl Recovery {
     /// sent before Raft's state is durable.
     pub(super) fn answer_state_request(&self, question: &Question, core: &mut Core) -> Answer {
         let mut acknowledged = None;
-        if let Role::Leader(leader) = &mut core.role
-            && !self.record.conflicts_with(&question.record)
-            && !self.should_ask_back(question)
-            && let Some(progress) = leader.progress.get_mut(question.server)
-        {
+        if !self.record.conflicts_with(&question.record) && !self.should_ask_back(question) {
             if question.record.membership == Membership::Recovering {
-                // Reset `match_index`, or the leader would never resend the entries that the server
-                // has lost.
-                progress.match_index = 0;
+                // The leader would otherwise never resend the entries that the server has lost.
+                core.forget_progress(question.server);
             }
-            let index = progress.match_index;
-            acknowledged = Some((core.log.term(index).unwrap_or(0), index));
+            let progress = core.progress_of(question.server);
+            acknowledged = progress.map(|(index, _)| (core.log().term(index).unwrap_or(0), index));
         }
         Answer {
             record: self.record,
-            term: core.current_term,
-            log_end: core.log_end(),
+            term: core.state().0,
+            log_end: log_end(core),
             acknowledged,
             found_directory: self.directory_of(question.server),
         }
@@ -433,7 +424,7 @@ impl Recovery {
                 self.record.identity.group = None;
                 self.begin_recovery(core, now);
             }
-            Membership::Member if is_replaced || core.lacks_acknowledged_entry(&answer) => {
+            Membership::Member if is_replaced || lacks_acknowledged_entry(core, &answer) => {
                 self.begin_recovery(core, now);
             }
             _ => {}
@@ -444,8 +435,8 @@ impl Recovery {
 
     /// Marks this server as recovering, and restarts the recovery rule at step 1.
     fn begin_recovery(&mut self, core: &mut Core, now: Time) {
-        if !matches!(core.role, Role::Follower) {
-            core.observe_term(core.current_term + 1, now);
+        if !core.is_follower() {
+            core.observe_term(core.state().0 + 1, now);
         }
         self.record = self.record.marked_as_recovering();
         self.record.directory = self.proposal;
@@ -470,7 +461,7 @@ impl Recovery {
                 }
             }
         }
-        if !self.has_reached_floor && self.floor.is_some_and(|floor| core.log_end() >= floor) {
+        if !self.has_reached_floor && self.floor.is_some_and(|floor| log_end(core) >= floor) {
             (self.has_reached_floor, self.is_lost) = (true, false);
             if self.record.membership == Membership::Recovering {
                 self.unsaved = Some(Record {
@@ -545,7 +536,7 @@ impl Recovery {
             .filter(|answer| answer.record.membership.may_have_lost_data())
             .count();
         // A server on an empty directory stays in term 0 until it has passed step 2.
-        let has_empty_peer = core.current_term > 0
+        let has_empty_peer = core.state().0 > 0
             && second
                 .iter()
                 .any(|answer| answer.term == 0 && answer.record.membership.may_have_lost_data());
@@ -556,7 +547,9 @@ impl Recovery {
         }
         self.is_lost = false;
         if !self.may_follow_leader() {
-            core.block_voting_in_term(term, now);
+            // Step 3.
+            core.observe_term(term, now);
+            core.abstain();
         }
         // A recovering peer may be waiting for a dead server, so a server that restarts normally
         // ignores that peer's log.
@@ -631,30 +624,18 @@ impl Recovery {
     }
 }
 
-impl Core {
-    /// Returns the term and index of the log's last entry.
-    pub(super) fn log_end(&self) -> LogEnd {
-        (self.log.last_term(), self.log.last_index())
-    }
+/// Returns the term and index of the log's last entry.
+pub(super) fn log_end(core: &Core) -> LogEnd {
+    (core.log().last_term(), core.log().last_index())
+}
 
-    /// Performs step 3 of the recovery rule: moves to `term`, and votes for this server, so that no
-    /// candidate gets its vote in that term.
-    fn block_voting_in_term(&mut self, term: Term, now: Time) {
-        self.observe_term(term, now);
-        if self.voted_for.is_none() && self.current_term > 0 {
-            self.voted_for = Some(self.me);
-            self.unsaved.term_or_vote = true;
-        }
-    }
-
-    /// Returns whether `answer` proves that this server has forgotten an entry that it acknowledged
-    /// to the answering leader. A missing entry is proof unless this server has seen a later term,
-    /// whose leader could have removed the entry.
-    fn lacks_acknowledged_entry(&self, answer: &Answer) -> bool {
-        answer.acknowledged.is_some_and(|(term, index)| {
-            // The term is 0 if the entry is in the leader's snapshot.
-            let differs = term > 0 && self.log.term(index).is_some_and(|own| own != term);
-            answer.term >= self.current_term && (index > self.log.last_index() || differs)
-        })
-    }
+/// Returns whether `answer` proves that this server has forgotten an entry that it acknowledged
+/// to the answering leader. A missing entry is proof unless this server has seen a later term,
+/// whose leader could have removed the entry.
+fn lacks_acknowledged_entry(core: &Core, answer: &Answer) -> bool {
+    answer.acknowledged.is_some_and(|(term, index)| {
+        // The term is 0 if the entry is in the leader's snapshot.
+        let differs = term > 0 && core.log().term(index).is_some_and(|own| own != term);
+        answer.term >= core.state().0 && (index > core.log().last_index() || differs)
+    })
 }

@@ -13,22 +13,20 @@ use std::{
 };
 
 use labrpc::{Latency, Network};
+use raft::{
+    ApplyMsg, ApplyReceiver, Persister,
+    append_entries::AppendEntriesArgs,
+    apply_channel,
+    install_snapshot::InstallSnapshotArgs,
+    log::{Entry, Log},
+    request_vote::RequestVoteArgs,
+    rpc::RaftService,
+};
 use raft_storage::gated::{GateGuard, SyncGate, open_gated_storage};
 use tarpc::context;
 use tempfile::TempDir;
 
-use crate::{
-    ApplyMsg, ApplyReceiver, Persister, Raft,
-    append_entries::AppendEntriesArgs,
-    apply_channel,
-    install_snapshot::InstallSnapshotArgs,
-    log::Entry,
-    ready::{Head, Persist},
-    request_vote::RequestVoteArgs,
-    rpc::RaftService,
-    state::Saved,
-    storage,
-};
+use crate::DurableRaft;
 
 fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
@@ -36,7 +34,7 @@ fn temporary_folder() -> TempDir {
 
 /// Starts server 0 of `servers`, whose peers are unreachable. Also returns the gate with which a
 /// test can block the disk's syncs. The gate is open at first.
-fn start_server(folder: &Path, servers: usize) -> (Raft, ApplyReceiver, GateGuard) {
+fn start_server(folder: &Path, servers: usize) -> (DurableRaft, ApplyReceiver, GateGuard) {
     start_server_on_network(&Network::new(1, Latency::None), folder, servers)
 }
 
@@ -44,11 +42,11 @@ fn start_server_on_network(
     net: &Network,
     folder: &Path,
     servers: usize,
-) -> (Raft, ApplyReceiver, GateGuard) {
+) -> (DurableRaft, ApplyReceiver, GateGuard) {
     let (persister, gate) = open_gated_storage(folder);
     let peers = (0..servers).map(|peer| net.make_end(peer.to_string()).client()).collect();
     let (sender, receiver) = apply_channel();
-    (Raft::make(peers, 0, persister, sender), receiver, gate)
+    (DurableRaft::on_storage(peers, 0, persister, sender), receiver, gate)
 }
 
 /// Polls a future once.
@@ -199,7 +197,7 @@ async fn a_candidate_requests_votes_only_after_its_own_vote_is_durable() {
 async fn a_lone_leader_commits_what_is_on_its_disk() {
     let folder = temporary_folder();
     let (raft, applied, gate) = start_server(folder.path(), 1);
-    let mut state = raft.watch_state();
+    let mut state = raft.lab().watch_state();
     state.wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     gate.set_open(false);
     raft.start("command");
@@ -222,8 +220,13 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
     let (folder, net) = (temporary_folder(), Network::new(1, Latency::None));
     let (persister, gate) = open_gated_storage(folder.path());
     let (sender, applied) = apply_channel();
-    let raft = Raft::make(vec![net.make_end("0").client()], 0, persister.clone(), sender);
-    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
+    let raft =
+        DurableRaft::on_storage(vec![net.make_end("0").client()], 0, persister.clone(), sender);
+    raft.lab()
+        .watch_state()
+        .wait_for(|(_, is_leader)| *is_leader)
+        .await
+        .expect("the server is running");
     persister.flushed().await;
     gate.set_open(false);
     for command in ["first", "second"] {
@@ -254,7 +257,11 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
 async fn an_older_snapshot_does_not_replace_the_newest() {
     let folder = temporary_folder();
     let (raft, applied, gate) = start_server(folder.path(), 1);
-    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
+    raft.lab()
+        .watch_state()
+        .wait_for(|(_, is_leader)| *is_leader)
+        .await
+        .expect("the server is running");
     for index in 1..=3 {
         assert_eq!(raft.start("command").0, index);
         applied.recv().await;
@@ -293,7 +300,11 @@ async fn an_older_snapshot_does_not_replace_the_newest() {
 async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
     let folder = temporary_folder();
     let (raft, applied, gate) = start_server(folder.path(), 1);
-    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
+    raft.lab()
+        .watch_state()
+        .wait_for(|(_, is_leader)| *is_leader)
+        .await
+        .expect("the server is running");
     raft.start("command");
     applied.recv().await;
     let first_index = || raft.status().map(|status| status.first_index);
@@ -312,18 +323,30 @@ async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
 }
 
 /// Saves every kind of persistent state, and reads it back after reopening the directory.
-#[test]
-fn all_persistent_state_survives_reopening() {
-    let folder = temporary_folder();
-    let open = |path| Persister::open(path, "server 1").expect("the directory opens");
-    let head =
-        Head { current_term: 3, voted_for: Some(2), last_included_index: 5, last_included_term: 1 };
-    let entries = vec![Entry { term: 2, command: "command".into() }];
-    let persist =
-        Persist { head, from: 6, entries: entries.clone(), snapshot: Some("state".into()) };
-    storage::save(&open(folder.path()), persist);
-    assert_eq!(
-        storage::restore(&open(folder.path())),
-        Saved { head, entries, snapshot: "state".into() }
-    );
+#[tokio::test]
+async fn all_persistent_state_survives_reopening() {
+    let (folder, net) = (temporary_folder(), Network::new(1, Latency::None));
+    let open = |name: &str| {
+        let persister = Persister::open(folder.path(), "server 0").expect("the directory opens");
+        let peers = (0..3).map(|to| net.make_end(format!("{name} to {to}")).client()).collect();
+        DurableRaft::on_storage(peers, 0, persister, apply_channel().0)
+    };
+    let before = open("before");
+    let first = AppendEntriesArgs { leader_commit: 1, ..first_append_request() };
+    let second = AppendEntriesArgs { prev_log_index: 1, prev_log_term: 10, ..first.clone() };
+    for args in [first, second] {
+        assert!(before.clone().append_entries(context::current(), args).await.success);
+    }
+    before.lab().snapshot(1, "state");
+    let vote = RequestVoteArgs { term: 11, candidate_id: 2, last_log_index: 2, last_log_term: 10 };
+    assert!(before.clone().request_vote(context::current(), vote).await.vote_granted);
+    before.kill();
+    before.persister().close().await;
+    let after = open("after");
+    let status = after.status().expect("the server's lock is free");
+    assert_eq!((status.term, status.voted_for), (11, Some(2)));
+    let log = Log::restore(1, 10, first_append_request().entries);
+    assert_eq!(after.lab().inspect(|core| core.log().clone()), log);
+    assert_eq!(after.persister().read_snapshot(), "state");
+    after.kill();
 }

@@ -11,18 +11,21 @@ use std::{
 
 use bytes::Bytes;
 use labrpc::{Latency, Network, Server, Service};
+use raft::{
+    ApplyMsg, ApplyReceiver, Persister,
+    append_entries::{AppendEntriesArgs, AppendEntriesReply, Conflict},
+    apply_channel,
+    install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
+    request_vote::{RequestVoteArgs, RequestVoteReply},
+    rpc::RaftService,
+};
 use tarpc::{context, server::Serve};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    ApplyMsg, ApplyReceiver, Persister, Raft,
-    append_entries::{AppendEntriesArgs, AppendEntriesReply, Conflict},
-    apply_channel,
-    install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
-    ready::{Head, Persist},
-    request_vote::{RequestVoteArgs, RequestVoteReply},
-    rpc::RaftService,
-    storage,
+    DurableRaft,
+    peer::DirectoryId,
+    pieces::{Piece, PieceReply, PieceService},
 };
 
 /// A long timeout. It does not slow the tests down, because they run in virtual time.
@@ -35,7 +38,7 @@ fn large_payload() -> Bytes {
 
 struct Cluster {
     net: Network,
-    servers: [(Raft, ApplyReceiver); 3],
+    servers: [(DurableRaft, ApplyReceiver); 3],
 }
 
 impl Cluster {
@@ -53,8 +56,8 @@ impl Cluster {
                 end.client()
             };
             let (sender, applied) = apply_channel();
-            let raft = Raft::make([0, 1, 2].map(end).into(), me, storage(), sender);
-            net.add_server(me, Server::new().with(raft.service()).with(raft.piece_service()));
+            let raft = DurableRaft::on_storage([0, 1, 2].map(end).into(), me, storage(), sender);
+            net.add_server(me, raft.add_services(Server::new()));
             (raft, applied)
         };
         let servers = [0, 1, 2].map(server);
@@ -129,7 +132,7 @@ async fn a_snapshot_is_sent_until_it_arrives() {
 
 /// Starts a cluster, and commits an entry that does not reach one follower, although its heartbeats
 /// do. Returns the cluster, its leader, and the name of the leader's end to that follower.
-async fn cluster_with_lagging_follower(bytes_max: Option<usize>) -> (Cluster, Raft, String) {
+async fn cluster_with_lagging_follower(bytes_max: Option<usize>) -> (Cluster, DurableRaft, String) {
     let cluster = Cluster::with_storage(|| match bytes_max {
         Some(bytes_max) => {
             let persister = Persister::simulated().limited(bytes_max);
@@ -148,7 +151,7 @@ async fn cluster_with_lagging_follower(bytes_max: Option<usize>) -> (Cluster, Ra
 }
 
 /// Returns whether the server has replaced the first entry with a snapshot after a long time.
-async fn compacts_its_log(raft: &Raft) -> bool {
+async fn compacts_its_log(raft: &DurableRaft) -> bool {
     sleep(TIMEOUT).await;
     *raft.term_and_log_indices().1.start() > 1
 }
@@ -177,7 +180,7 @@ async fn a_leader_keeps_its_log_only_up_to_twice_the_snapshot_and_the_limit_of_i
 #[tokio::test(start_paused = true)]
 async fn a_leader_does_not_keep_a_log_that_would_make_it_refuse_commands() {
     let (_cluster, leader, _) = cluster_with_lagging_follower(Some(400_000)).await;
-    leader.shared.persister.count(None);
+    leader.persister().count(None);
     leader.snapshot(1, large_payload());
     assert!(compacts_its_log(&leader).await);
 }
@@ -234,6 +237,13 @@ impl RaftService for SlowPeer {
     }
 }
 
+impl PieceService for SlowPeer {
+    async fn take(self, _: context::Context, _: DirectoryId, _: Piece) -> PieceReply {
+        self.handle_large_request_slowly().await;
+        PieceReply::Refused
+    }
+}
+
 /// A large command or snapshot that a slow peer is still handling must not be sent again with each
 /// heartbeat.
 #[tokio::test(start_paused = true)]
@@ -244,22 +254,32 @@ async fn a_large_request_is_not_repeated_while_in_flight() {
             (Network::new(1, Latency::None), SlowPeer::default(), Persister::simulated());
         let slow = peer.clone();
         let service = Service::new("RaftService", move |ctx, request| {
-            slow.clone().serve().serve(ctx, request)
+            RaftService::serve(slow.clone()).serve(ctx, request)
         });
-        net.add_server(1, Server::new().with(service));
+        let slow = peer.clone();
+        let pieces = Service::new("PieceService", move |ctx, request| {
+            PieceService::serve(slow.clone()).serve(ctx, request)
+        });
+        net.add_server(1, Server::new().with(service).with(pieces));
         let ends = [0, 1].map(|to| net.make_end(to));
         net.connect(1, 1);
         net.enable(1, true);
-        let head = Head { last_included_index, ..Head::default() };
-        let persist = Persist {
-            head,
-            from: last_included_index + 1,
-            entries: Vec::new(),
-            snapshot: Some(payload.clone()),
+        let raft = DurableRaft::on_storage(
+            ends.map(|end| end.client()).into(),
+            0,
+            persister,
+            apply_channel().0,
+        );
+        let snapshot = InstallSnapshotArgs {
+            term: 1,
+            leader_id: 1,
+            last_included_index,
+            last_included_term: 1,
+            data: payload.clone(),
         };
-        storage::save(&persister, persist);
-        let raft = Raft::make(ends.map(|end| end.client()).into(), 0, persister, apply_channel().0);
-        raft.watch_state()
+        raft.clone().install_snapshot(context::current(), snapshot).await;
+        raft.lab()
+            .watch_state()
             .wait_for(|(_, is_leader)| *is_leader)
             .await
             .expect("the server is running");

@@ -1,11 +1,62 @@
-#[cfg(feature = "faults")]
+mod commit_rule;
 mod durability;
-#[cfg(feature = "faults")]
+mod flow_control;
+#[expect(dead_code, reason = "the lab's tests use the other helpers")]
+#[path = "../../../../raft/tests/figure2/helpers.rs"]
+mod helpers;
 mod large_requests;
+mod storage_kinds;
 
 use labgob::layout;
+use raft::{
+    append_entries::{AppendEntriesArgs, AppendEntriesReply},
+    install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
+    request_vote::{RequestVoteArgs, RequestVoteReply},
+    rpc::{RaftService, RaftServiceClient, RaftServiceRequest, RaftServiceResponse},
+};
+use tarpc::{
+    client::{RpcError, stub::Stub},
+    context::Context,
+};
 
-use super::pieces::{PieceServiceRequest, PieceServiceResponse};
+use crate::{
+    DurableRaft,
+    peer::ORIGINAL_DIRECTORY,
+    pieces::{PieceServiceRequest, PieceServiceResponse},
+    rejoin::RejoinService,
+};
+
+/// Passes requests to a server's handler directly, without a network.
+struct DirectEnd(DurableRaft);
+
+impl Stub for DirectEnd {
+    type Req = RaftServiceRequest;
+    type Resp = RaftServiceResponse;
+
+    async fn call(&self, context: Context, request: Self::Req) -> Result<Self::Resp, RpcError> {
+        Ok(self.0.clone().raft(context, ORIGINAL_DIRECTORY, request).await)
+    }
+}
+
+impl RaftService for DurableRaft {
+    async fn request_vote(self, context: Context, args: RequestVoteArgs) -> RequestVoteReply {
+        RaftServiceClient::from(DirectEnd(self)).request_vote(context, args).await.expect("a reply")
+    }
+
+    async fn append_entries(self, context: Context, args: AppendEntriesArgs) -> AppendEntriesReply {
+        let client = RaftServiceClient::from(DirectEnd(self));
+        client.append_entries(context, args).await.expect("a reply")
+    }
+
+    async fn install_snapshot(
+        self,
+        context: Context,
+        args: InstallSnapshotArgs,
+    ) -> InstallSnapshotReply {
+        let client = RaftServiceClient::from(DirectEnd(self));
+        client.install_snapshot(context, args).await.expect("a reply")
+    }
+}
 
 /// Pins the wire format of protocol 4. If it changes after a release, raise
 /// `labrpc::tcp::PROTOCOL`.

@@ -28,8 +28,8 @@ pub(crate) struct NoteAndRecoverySettings {
 
 impl Persister {
     /// Declares that the disk may be replaced by an empty one or by an older copy. The server then
-    /// asks the others in its group before it takes part, so all of them must offer
-    /// `Raft::rejoin_service`.
+    /// asks the others in its group before it takes part, so all of them must be a
+    /// `raft_durable::DurableRaft`.
     #[must_use]
     pub fn replaceable(self) -> Self {
         self.lock().note.is_replaceable = true;
@@ -45,7 +45,7 @@ impl Persister {
     }
 
     /// Keeps a [replaceable](Persister::replaceable) server from founding a new group until
-    /// `Raft::allow_founding` is called.
+    /// `DurableRaft::allow_founding` is called.
     #[must_use]
     pub fn awaiting_init(self) -> Self {
         self.lock().note.awaits_init = true;

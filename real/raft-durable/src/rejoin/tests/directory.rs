@@ -6,11 +6,11 @@ use std::{fs, path::Path};
 
 use bytes::Bytes;
 use labgob::Tag;
+use raft::{Persister, persister::Change};
 
 use super::super::record::{Membership, Record};
-use crate::{Persister, persister::Change};
 
-fn open_replaceable_storage(directory: &Path) -> Result<Persister, crate::persister::OpenError> {
+fn open_replaceable_storage(directory: &Path) -> Result<Persister, raft::persister::OpenError> {
     Persister::open(directory, "server").map(Persister::replaceable)
 }
 

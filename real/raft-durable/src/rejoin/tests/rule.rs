@@ -1,14 +1,15 @@
 //! The steps of the recovery rule, one at a time, in situations that random runs rarely reach.
 
-use super::super::{
-    record::{Identity, Membership, Mismatch, Record},
-    recovery::{Answer, LogEnd, Recovery},
-};
-use crate::{
+use raft::{
     Term, Time,
     append_entries::AppendEntriesArgs,
     request_vote::RequestVoteArgs,
     state::{Core, Saved},
+};
+
+use super::super::{
+    record::{Identity, Membership, Mismatch, Record},
+    recovery::{Answer, LogEnd, Recovery},
 };
 
 const GROUP_ID: u64 = 7;
@@ -270,7 +271,7 @@ fn answers_from_another_group_are_not_counted() {
             [foreign(identity), Some(member_answer(5, (0, 0)))],
         );
         assert!(recovery.may_campaign() && recovery.may_send_to(2) && !recovery.may_send_to(1));
-        assert_eq!((core.current_term, recovery.group_mismatch_error()), (5, None));
+        assert_eq!((core.state().0, recovery.group_mismatch_error()), (5, None));
     }
 }
 

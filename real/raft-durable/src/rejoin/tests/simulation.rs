@@ -6,22 +6,22 @@ mod machines;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use raft::{
+    Index, ServerId, Term, Time,
+    append_entries::AppendEntriesReply,
+    install_snapshot::InstallSnapshotReply,
+    log::Entry,
+    ready::{Message, Persist, Request},
+    request_vote::RequestVoteReply,
+    state::{Core, Saved},
+};
 use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 
 use super::super::{
     record::{GroupId, Membership, Record},
     recovery::{Answer, AskedAt, Question, Recovery},
 };
-use crate::{
-    Index, ServerId, Term, Time,
-    append_entries::AppendEntriesReply,
-    install_snapshot::{InstallSnapshotReply, InstallSnapshotSent},
-    log::Entry,
-    ready::{Message, Persist, Request},
-    real_server::peer::DirectoryId,
-    request_vote::RequestVoteReply,
-    state::{Core, Saved},
-};
+use crate::peer::DirectoryId;
 
 /// An index into `Simulation::machines`. Several machines can have the same server id.
 type Address = usize;
@@ -195,7 +195,7 @@ impl<'a> Simulation<'a> {
         for &me in &self.addresses {
             let (core, _) = self.machines[me].up.as_ref().expect("all servers are running");
             assert_eq!(
-                core.commit_index as usize,
+                core.status().commit_index as usize,
                 self.committed.len(),
                 "server {me} has not committed all entries"
             );
@@ -316,7 +316,7 @@ impl<'a> Simulation<'a> {
         let directory = recovery.membership_record().directory;
         core.take_committed(usize::MAX);
         if self.rng.random_ratio(1, 50) {
-            core.snapshot(core.last_applied, Bytes::new());
+            core.snapshot(core.status().last_applied, Bytes::new());
         }
         let incarnation = self.machines[me].incarnation;
         for message in ready.messages {
@@ -391,9 +391,7 @@ impl<'a> Simulation<'a> {
                 core.append_entries_reply(from, args.sent(seq), reply, now);
             }
             (Request::InstallSnapshot(args), Reply::Install(reply)) => {
-                let (term, last_included_index) = (args.term, args.last_included_index);
-                let sent = InstallSnapshotSent { term, last_included_index, seq };
-                core.install_snapshot_reply(from, sent, reply, now);
+                core.install_snapshot_reply(from, args.sent(seq), reply, now);
             }
             _ => unreachable!("a reply has the same kind as its request"),
         });
@@ -415,8 +413,8 @@ impl<'a> Simulation<'a> {
             for (index, (entry, _)) in
                 (1..).zip(&self.committed).filter(|(_, (_, committed_in))| *committed_in < term)
             {
-                let holds_it =
-                    index <= core.log.last_included_index() || core.log.entry(index) == Some(entry);
+                let holds_it = index <= core.log().last_included_index()
+                    || core.log().entry(index) == Some(entry);
                 assert!(
                     holds_it,
                     "Leader Completeness: server {me}, leader of term {term}, lacks entry {index}"
@@ -424,8 +422,8 @@ impl<'a> Simulation<'a> {
             }
         }
         let known = self.committed.len() as Index;
-        for index in core.log.last_included_index() + 1..=core.commit_index {
-            let entry = core.log.entry(index).expect("a committed entry is in the log");
+        for index in core.log().last_included_index() + 1..=core.status().commit_index {
+            let entry = core.log().entry(index).expect("a committed entry is in the log");
             if index <= known {
                 assert_eq!(
                     entry,
