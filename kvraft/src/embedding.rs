@@ -3,11 +3,7 @@
 
 use raft::{ApplyMsg, Persister, Raft};
 
-use crate::{
-    NotLeader, Rsm, StateMachine,
-    replica::Replica,
-    rsm::StartedCommand,
-};
+use crate::{NotLeader, Rsm, StateMachine, replica::Replica, rsm::StartedCommand};
 
 impl<S: StateMachine> Rsm<S> {
     // lab: 3A, helper

@@ -6,10 +6,10 @@ use raft::{Persister, Raft, RaftEnd, ServerId};
 use crate::{
     machine::StateMachine,
     replica::Replica,
-    type_checks::{write_snapshot, write_snapshot_with_trial},
     rsm::Rsm,
     service::create_rpc_service,
     session::ExactlyOnce,
+    type_checks::{write_snapshot, write_snapshot_with_trial},
 };
 
 /// A server. Clones are handles to the same server.

@@ -86,11 +86,7 @@ pub fn restore_or_panic(machine: &mut impl StateMachine, snapshot: &[u8]) {
 ///
 /// # Panics
 /// Panics if that fails or gives other variants.
-pub fn restore_on_trial<S: StateMachine>(
-    machine: &mut S,
-    snapshot: &[u8],
-    written: VariantDigest,
-) {
+pub fn restore_on_trial<S: StateMachine>(machine: &mut S, snapshot: &[u8], written: VariantDigest) {
     const UNREADABLE: &str = "this service has written a snapshot that it cannot read";
     restore(machine, snapshot).expect(UNREADABLE);
     let mut again = Vec::with_capacity(snapshot.len());

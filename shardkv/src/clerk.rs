@@ -13,8 +13,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::{
     directory::{EndpointCache, MakeEnd, ServerRpcClient},
-    key::key2shard,
     generic::Store,
+    key::key2shard,
 };
 
 /// How long to wait before asking the controller for a newer configuration, as in the course.
@@ -79,7 +79,7 @@ impl<S: Store> Clerk<S> {
             groups: HashMap::new(),
             identity: Identity::new(),
             queries_first: false,
- store: PhantomData,
+            store: PhantomData,
         }
     }
 

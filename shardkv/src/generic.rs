@@ -107,7 +107,10 @@ impl Replicated for Rsm<ShardKv> {
         Ok(server.pull(context::current(), id).await?.ok())
     }
 
-    async fn request_deletion(server: ServerRpcClient, id: HandOver) -> Result<Option<()>, RpcError> {
+    async fn request_deletion(
+        server: ServerRpcClient,
+        id: HandOver,
+    ) -> Result<Option<()>, RpcError> {
         Ok(server.delete(context::current(), id).await?.ok())
     }
 }

@@ -7,11 +7,8 @@ use kvraft::clerk::{Group, ROUND_PAUSE};
 use tokio::task::JoinSet;
 
 use crate::{
-    directory::ServerRpcClient,
-    handover::HandOver,
-    machine::Command,
+    directory::ServerRpcClient, generic::Replicated, handover::HandOver, machine::Command,
     shared::Shared,
-    generic::Replicated,
 };
 
 /// How often to check for unfinished transfers. Only a new leader needs this polling, to find the

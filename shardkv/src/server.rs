@@ -12,12 +12,12 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     directory::{EndpointCache, MakeEnd},
+    generic::Replicated,
     handover::{Departure, HandOver, SHARD, Shard},
     machine::{Command, Output, ShardKv},
     place::Place,
     rpc::{Refusal, ShardKvService},
     shared::Shared,
-    generic::Replicated,
 };
 
 /// A server. Clones are handles to the same server.
@@ -122,7 +122,10 @@ impl<R: Replicated> ShardKvServer<R> {
     ///
     /// # Errors
     /// Returns the reason why the clerk must try again elsewhere or later.
-    pub async fn execute(&self, request: Request<<R::Store as StateMachine>::Command>) -> Result<String, Refusal> {
+    pub async fn execute(
+        &self,
+        request: Request<<R::Store as StateMachine>::Command>,
+    ) -> Result<String, Refusal> {
         if !self.shared.has_caught_up() {
             let is_leader = self.shared.is_leader();
             return Err(if is_leader { Refusal::NotReady } else { Refusal::WrongLeader });

@@ -7,10 +7,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    configurations::POLL_INTERVAL,
-    directory::EndpointCache,
-    generic::Replicated,
-    machine::Status,
+    configurations::POLL_INTERVAL, directory::EndpointCache, generic::Replicated, machine::Status,
 };
 
 /// One server's identity, its replicated state machine, and the signals that wake its tasks.

@@ -48,20 +48,20 @@ impl Command {
     }
 }
 
-    /// If a request is large, returns a probe: a small Get that only the leader of the key's
-    /// group can answer. Returns `None` for a small request.
-    pub(crate) fn probe(request: &Request<Command>) -> Option<Request<Command>> {
-        // Lab 4 assigns keys to shards by their first byte.
-        let command = Command::Get { key: request.command.key().chars().take(1).collect() };
-        // The probe needs another client ID, or the session table would treat the large request as
-        // outdated. That ID is derived from ours and not random, because the service keeps every
-        // session forever.
-        request.command.is_large().then_some(Request {
-            client: !request.client,
-            serial: request.serial,
-            command,
-        })
-    }
+/// If a request is large, returns a probe: a small Get that only the leader of the key's
+/// group can answer. Returns `None` for a small request.
+pub(crate) fn probe(request: &Request<Command>) -> Option<Request<Command>> {
+    // Lab 4 assigns keys to shards by their first byte.
+    let command = Command::Get { key: request.command.key().chars().take(1).collect() };
+    // The probe needs another client ID, or the session table would treat the large request as
+    // outdated. That ID is derived from ours and not random, because the service keeps every
+    // session forever.
+    request.command.is_large().then_some(Request {
+        client: !request.client,
+        serial: request.serial,
+        command,
+    })
+}
 
 /// Tries the servers of a group like [`Group::ask_all`], and returns the answer to `request`.
 /// `attempt` tries one server. If there is a [`probe`], and `is_refusal` holds for its answer, that
@@ -86,8 +86,8 @@ where
     if is_refusal(&answer) {
         return Some(answer);
     }
-    let longest =
-        group.timer.timeout() + TIME_PER_MEGABYTE * (request.command.added_bytes_max() >> 20) as u32;
+    let longest = group.timer.timeout()
+        + TIME_PER_MEGABYTE * (request.command.added_bytes_max() >> 20) as u32;
     // Without the box, every future of a clerk would reserve space for several copies of this
     // future.
     let answer = Box::pin(attempt(group.servers[group.leader].clone(), request));
@@ -155,7 +155,8 @@ impl KvClerk {
         let probe = probe(request);
         loop {
             let attempt = send_request_once::<Kv>;
-            let answer = send_any_size(&mut self.group, request, probe.as_ref(), |_| false, attempt).await;
+            let answer =
+                send_any_size(&mut self.group, request, probe.as_ref(), |_| false, attempt).await;
             if let Some(output) = answer {
                 return output;
             }
@@ -306,8 +307,7 @@ mod tests {
             }
         });
         let mut clerk = KvClerk::new(&[add_server_and_connect(&net, 0, service)]);
-        let put =
-            clerk.submit(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
+        let put = clerk.submit(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
         timeout(20 * ANSWER_TIMEOUT, put).await.expect("the timeout is long enough");
         let received = received.lock().expect("not poisoned").clone();
         assert_eq!(received, [(clerk.identity.request(()).client, 1); 2]);

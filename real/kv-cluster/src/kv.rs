@@ -1,5 +1,8 @@
 //! The map of the real servers as a state machine.
 
+#[cfg(test)]
+mod tests;
+
 use kvraft::StateMachine;
 use kvraft_durable::{DurableMachine, DurableServer, Growth};
 use labgob::{DecodeError, Decoder, Tag};

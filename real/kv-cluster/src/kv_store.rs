@@ -151,7 +151,7 @@ mod tests {
             let peers = (0..servers).map(|id: usize| net.make_end(id).client()).collect();
             let server = KvServer::on_storage(peers, 0, Persister::new(), None);
             let store = KvStore::new(&server, Vec::new());
- let raft = server.raft();
+            let raft = server.raft();
             tokio::time::sleep(Duration::from_secs(5)).await;
             assert_eq!(store.leader_term(0), leads.then(|| raft.get_state().0), "one of {servers}");
             raft.kill();

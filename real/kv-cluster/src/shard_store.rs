@@ -143,9 +143,7 @@ impl Store for ShardStore {
     fn leader_term(&self, slot: u16) -> Option<Term> {
         let (term, is_leader) = self.server.raft().get_state();
         let is_ours = || {
-            self.server.inspect(|group| {
-                group.config().shards[shard_of_slot(slot)] == group.gid()
-            })
+            self.server.inspect(|group| group.config().shards[shard_of_slot(slot)] == group.gid())
         };
         (is_leader && is_ours()).then_some(term)
     }

@@ -281,8 +281,8 @@ fn scan_one_page(values: &Values, first: u16) -> Frame {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kvraft::StateMachine;
     use crate::{Command, Kv};
+    use kvraft::StateMachine;
 
     fn execute_single_step(values: &mut Values, step: Step) -> Frame {
         let text = Steps { place: String::new(), steps: vec![step] }.execute(values);

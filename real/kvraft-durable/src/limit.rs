@@ -13,8 +13,8 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use labgob::ENCODED_BYTES_MAX;
 use kvraft::{NotLeader, rsm::StartedCommand};
+use labgob::ENCODED_BYTES_MAX;
 use raft::{Index, Persister, Term};
 use raft_durable::DurableRaft;
 
@@ -77,7 +77,7 @@ impl<S: DurableMachine> DurableRsm<S> {
         command: S::Command,
     ) -> Result<StartedCommand<S::Output>, NotLeader> {
         let store = &self.shared.limit;
- let Some(limit) = store.persister.bytes_max().filter(|_| S::ENFORCES_LIMIT) else {
+        let Some(limit) = store.persister.bytes_max().filter(|_| S::ENFORCES_LIMIT) else {
             return self.start(command);
         };
         let (bytes, limit) = match S::growth(&command) {
@@ -143,7 +143,9 @@ impl StoreLimit {
     /// Measures the sessions of `machine`, and returns the limit that they leave for its data.
     pub(crate) fn measure_sessions<S: DurableMachine>(&self, machine: &S) -> Option<usize> {
         let limit = self.persister.bytes_max()?;
-        if !S::ENFORCES_LIMIT { return Some(limit); }
+        if !S::ENFORCES_LIMIT {
+            return Some(limit);
+        }
         let session_bytes = machine.session_bytes();
         let mut usage = self.lock_usage();
         usage.session_bytes = session_bytes;

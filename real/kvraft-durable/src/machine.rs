@@ -17,7 +17,7 @@ pub type Call = (ClientId, Serial);
 ///
 /// A server refuses to start if the type of the commands has changed other than by new variants at
 /// the end of an enum, provided that the type has a [layout](labgob::layout).
-pub trait DurableMachine: StateMachine + Sized {
+pub trait DurableMachine: StateMachine<Output: Sync> + Sized {
     /// The numbers of earlier layouts of [`StateMachine::Command`] whose bytes mean the same today,
     /// for example because only a field was renamed. A server that refuses its log prints the number.
     const SAME_BYTES_AS: &[u32] = &[];
@@ -117,9 +117,10 @@ impl<S: DurableMachine> DurableMachine for ExactlyOnce<S> {
     }
 
     fn stored_replies(&mut self) -> Vec<(Call, &mut String)> {
-        let replies = self.parts_mut().1.last.iter_mut().filter_map(|(client, (serial, answer))| {
-            Some(((*client, *serial), S::discardable_reply(answer.as_mut()?)?))
-        });
+        let replies =
+            self.parts_mut().1.last.iter_mut().filter_map(|(client, (serial, answer))| {
+                Some(((*client, *serial), S::discardable_reply(answer.as_mut()?)?))
+            });
         replies.collect()
     }
 

@@ -45,13 +45,22 @@ impl<T: Clone> PendingCalls<T> {
     }
 
     /// Looks up a call on a server that leads in `term`. An attempt of an earlier term has failed.
-    pub(crate) fn first_attempt(&self, (client, serial): Call, term: Term) -> Option<FirstAttempt<T>> {
+    pub(crate) fn first_attempt(
+        &self,
+        (client, serial): Call,
+        term: Term,
+    ) -> Option<FirstAttempt<T>> {
         let call = self.latest.get(&client).filter(|call| call.serial == serial)?;
         let answer = call.answer.clone().filter(|_| call.term == term);
         Some(answer.map_or(FirstAttempt::Ended, FirstAttempt::Waiting))
     }
 
-    pub(crate) fn insert(&mut self, (client, serial): Call, (index, term): (Index, Term), answer: Answer<T>) {
+    pub(crate) fn insert(
+        &mut self,
+        (client, serial): Call,
+        (index, term): (Index, Term),
+        answer: Answer<T>,
+    ) {
         self.latest.insert(client, PendingCall { serial, index, term, answer: Some(answer) });
         self.appended.push_back((index, client));
     }

@@ -64,9 +64,10 @@ impl ReplySweeper {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
+    use kvraft::{
+        StateMachine,
         kv::{Command, Kv},
-        session::{ExactlyOnce, Request},
+        session::{ClientId, ExactlyOnce, Request},
     };
 
     const LIMIT: usize = 2 * LIMIT_DIVISOR * BUDGET_BYTES_MIN;
@@ -80,7 +81,7 @@ mod tests {
     fn old_replies_give_way_to_new_replies_and_to_data_but_no_write_is_repeated() {
         let (mut kv, mut sweeper) = (ExactlyOnce::new(Kv::default()), ReplySweeper::default());
         for client in 0..3 {
-            kv.sessions.remember(client, 1, Some("x".repeat(BUDGET_BYTES_MIN)));
+            kv.parts_mut().1.remember(client, 1, Some("x".repeat(BUDGET_BYTES_MIN)));
             sweeper.sweep(&mut kv, Some(LIMIT));
         }
         let discarded = |kv: &mut _| {

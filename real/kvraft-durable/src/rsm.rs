@@ -192,7 +192,10 @@ impl<S: DurableMachine> DurableRsm<S> {
     }
 
     /// Appends a command to the log, whatever the size limit.
-    pub(crate) fn start(&self, command: S::Command) -> Result<StartedCommand<S::Output>, NotLeader> {
+    pub(crate) fn start(
+        &self,
+        command: S::Command,
+    ) -> Result<StartedCommand<S::Output>, NotLeader> {
         self.lab.start(command)
     }
 
@@ -319,7 +322,8 @@ impl<S: DurableMachine> Snapshots<S> {
             write(machine, &mut out);
             if is_trial {
                 out.clear();
-                let ((), written) = VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut out));
+                let ((), written) =
+                    VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut out));
                 restore_on_trial(machine, &out, written);
             }
             out.into()

@@ -58,7 +58,8 @@ impl<S: DurableMachine + Default> DurableServer<S> {
         log_bytes_max: Option<usize>,
     ) -> Self {
         let (machine, write) = (ExactlyOnce::new(S::default()), write_snapshot_with_trial);
-        let rsm = DurableRsm::with_snapshot_writer(peers, me, persister, log_bytes_max, machine, write);
+        let rsm =
+            DurableRsm::with_snapshot_writer(peers, me, persister, log_bytes_max, machine, write);
         DurableServer { rsm }
     }
 }
@@ -73,7 +74,8 @@ impl<S: DurableMachine> DurableServer<S> {
         machine: S,
     ) -> Self {
         let (machine, write) = (ExactlyOnce::new(machine), write_snapshot);
-        let rsm = DurableRsm::with_snapshot_writer(peers, me, persister, log_bytes_max, machine, write);
+        let rsm =
+            DurableRsm::with_snapshot_writer(peers, me, persister, log_bytes_max, machine, write);
         DurableServer { rsm }
     }
 

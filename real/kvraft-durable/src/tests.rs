@@ -2,24 +2,38 @@
 
 use std::{
     pin::pin,
-    sync::{Once, mpsc},
-    task::Poll,
-    thread,
+    sync::{Arc, Mutex, mpsc},
     time::Duration,
 };
 
-use futures::{FutureExt, poll};
-use labgob::{DecodeError, Decoder};
-use labrpc::{Latency, Network};
-use tempfile::TempDir;
-use tokio::{runtime::Builder, time::timeout};
-
-use super::*;
-use crate::{
-    Rsm,
+use futures::poll;
+use kvraft::{
+    StateMachine,
     kv::{Command, Kv},
     session::{ExactlyOnce, Request},
 };
+use labgob::{DecodeError, Decoder, ENCODED_BYTES_MAX};
+use labrpc::{Latency, Network};
+use raft::{Index, Persister, install_snapshot::InstallSnapshotArgs};
+use redis_front_end::limits::LARGE_DATA_THRESHOLD_BYTES;
+use tempfile::TempDir;
+use tokio::{runtime::Builder, time::timeout};
+
+use crate::{DurableMachine, DurableRsm, Growth};
+
+impl DurableMachine for Kv {
+    fn copy(&self) -> Option<Self> {
+        Some(self.clone())
+    }
+
+    fn bytes(&self) -> Option<usize> {
+        labgob::encoded_len(self).ok()
+    }
+
+    fn discardable_reply(output: &mut String) -> Option<&mut String> {
+        Some(output)
+    }
+}
 
 /// A state machine that counts its commands. Encoding a snapshot blocks until the test allows it.
 struct Counter {
@@ -46,7 +60,9 @@ impl StateMachine for Counter {
         self.count = from.get()?;
         Ok(())
     }
+}
 
+impl DurableMachine for Counter {
     fn copy(&self) -> Option<Self> {
         Some(Counter { count: self.count, allowed: self.allowed.clone() })
     }
@@ -148,61 +164,31 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
 }
 
 /// Starts a group of one server that runs a `Counter`, and waits until that server is the leader.
-async fn start_counter_leader(persister: &Persister) -> Rsm<Counter> {
+async fn start_counter_leader(persister: &Persister) -> DurableRsm<Counter> {
     start_leader(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) })
         .await
 }
 
 /// Like `start_leader_with_log_limit`, but without a limit on the log's size.
-async fn start_leader<S: StateMachine>(persister: &Persister, machine: S) -> Rsm<S> {
+async fn start_leader<S: DurableMachine>(persister: &Persister, machine: S) -> DurableRsm<S> {
     start_leader_with_log_limit(persister, None, machine).await
 }
 
 /// Starts a group of one server, and waits until that server is the leader.
-async fn start_leader_with_log_limit<S: StateMachine>(
+async fn start_leader_with_log_limit<S: DurableMachine>(
     persister: &Persister,
     bytes_max: Option<usize>,
     machine: S,
-) -> Rsm<S> {
+) -> DurableRsm<S> {
     let end = Network::new(1, Latency::None).make_end("me").client();
-    let server = Rsm::make(vec![end], 0, persister.clone(), bytes_max, machine);
-    let mut state = server.raft().watch_state();
+    let server = DurableRsm::on_storage(vec![end], 0, persister.clone(), bytes_max, machine);
+    let mut state = server.raft().lab().watch_state();
     state.wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
     server
 }
 
-/// A caller must register for its result before its entry can be applied, or it would wait forever.
-/// The test blocks `Raft::start` on the storage's lock, and checks that the table of waiters is
-/// locked at that moment.
-#[tokio::test]
-#[expect(clippy::disallowed_methods, reason = "this test needs two threads")]
-async fn a_caller_registers_before_its_entry_can_be_applied() {
-    let persister = Persister::new().limited(1 << 20);
-    let server = start_counter_leader(&persister).await;
-    let (shared, once, (sender, receiver)) = (server.shared.clone(), Once::new(), mpsc::channel());
-    // The storage stays locked while this listener runs.
-    persister.listen(move |_| {
-        once.call_once(|| {
-            let starting = shared.clone();
-            thread::spawn(move || starting.start("x".into()).map(drop));
-            while shared.raft.status().is_some() {
-                thread::yield_now();
-            }
-            sender.send(shared.waiting.try_lock().is_err()).expect("the test is waiting");
-        });
-    });
-    persister.save_raft_state(b"");
-    assert_eq!(
-        receiver.recv(),
-        Ok(true),
-        "the table of waiters must be locked during `Raft::start`"
-    );
-    server.kill();
-}
-
 /// A read must see every completed write. The test pretends that a committed entry has not been
 /// applied yet.
-#[cfg(feature = "read-index")]
 #[tokio::test(start_paused = true)]
 async fn a_read_waits_until_its_index_is_applied() {
     let server = start_counter_leader(&Persister::new()).await;
@@ -219,34 +205,16 @@ async fn a_read_waits_until_its_index_is_applied() {
     server.kill();
 }
 
-/// A caller must be answered even if its entry arrives as part of a snapshot.
-#[tokio::test(start_paused = true)]
-async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
-    let server = start_counter_leader(&Persister::new()).await;
-    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into());
-    let snapshot = labgob::encode(&9_u64).expect("a number can be encoded").into();
-    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
-    assert_eq!(waiter.now_or_never(), Some(Ok(Err(NotLeader))));
-    #[cfg(feature = "read-index")]
-    assert_eq!(
-        *server.shared.applied_index.borrow(),
-        7,
-        "the snapshot's index must be published, or reads would wait for it forever"
-    );
-    assert_eq!(server.inspect(|counter| counter.count), 9);
-    server.kill();
-}
-
 /// A killed server must answer its callers, so that they try another server.
 #[tokio::test]
 async fn a_killed_server_answers_all_callers() {
     let folder = tempfile::tempdir().expect("a folder");
-    let server =
-        start_counter_leader(&Persister::open(folder.path(), "me").expect("a new folder")).await;
-    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into());
+    let (_, server) = server_with_pending_append(&folder).await;
+    let mut retry = pin!(server.submit(append_request()));
+    assert!(poll!(&mut retry).is_pending());
     server.kill();
-    let answer = timeout(Duration::from_secs(20), waiter).await.expect("the answer arrives");
-    assert_eq!(answer, Ok(Err(NotLeader)));
+    let answer = timeout(Duration::from_secs(20), retry).await.expect("the answer arrives");
+    assert_eq!(answer, Err(kvraft::NotLeader));
 }
 
 /// A counter that cannot be copied, like the controller of Lab 4.
@@ -269,6 +237,8 @@ impl StateMachine for UncopyableCounter {
     }
 }
 
+impl DurableMachine for UncopyableCounter {}
+
 /// A state machine that cannot be copied must still take snapshots and install them.
 #[tokio::test]
 async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
@@ -281,18 +251,14 @@ async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
         let count = server.submit("x".repeat(100)).await.expect("the server is the leader");
         assert!(count < 1000, "the log was never compacted");
     }
-    let snapshot = labgob::encode(&9999_u64).expect("a number can be encoded").into();
-    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot {
-        index: 9999,
-        term: 1,
-        snapshot,
-    });
+    let snapshot = labgob::encode(&9999_u64).expect("a number can be encoded");
+    server.install_snapshot_from_leader(&snapshot);
     assert_eq!(server.inspect(|plain| plain.0.count), 9999);
     server.kill();
 }
 
 /// Starts a server on disk, with one append that has been started but not applied.
-async fn server_with_pending_append(folder: &TempDir) -> (Persister, Rsm<ExactlyOnce<Kv>>) {
+async fn server_with_pending_append(folder: &TempDir) -> (Persister, DurableRsm<ExactlyOnce<Kv>>) {
     let persister = Persister::open(folder.path(), "me").expect("a new folder");
     let server = start_leader(&persister, ExactlyOnce::new(Kv::default())).await;
     assert!(poll!(pin!(server.submit(append_request()))).is_pending());
@@ -312,12 +278,6 @@ async fn a_retry_waits_for_the_log_entry_of_the_first_attempt() {
     let (persister, server) = server_with_pending_append(&folder).await;
     assert_eq!(server.submit(append_request()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
-    let calls =
-        server.shared.durable.as_ref().expect("the storage is on disk").lock_pending_calls();
-    assert!(
-        calls.latest.is_empty() && calls.appended.is_empty(),
-        "an answered call is still listed as pending"
-    );
     server.kill();
 }
 
@@ -349,16 +309,15 @@ async fn a_new_call_does_not_get_the_previous_result() {
     server.kill();
 }
 
-/// When a retry takes the place of a waiting attempt, the replaced attempt fails. A third attempt
-/// must still wait for the original log entry instead of adding a new one.
+/// All attempts at a call must wait for the original log entry instead of adding a new one.
 #[tokio::test]
 async fn repeated_retries_add_no_second_log_entry() {
     let folder = tempfile::tempdir().expect("a folder");
     let (persister, server) = server_with_pending_append(&folder).await;
-    let [mut replaced, mut next] = [(); 2].map(|()| Box::pin(server.submit(append_request())));
-    assert!(poll!(&mut replaced).is_pending() && poll!(&mut next).is_pending());
-    assert_eq!(poll!(&mut replaced), Poll::Ready(Err(NotLeader)));
+    let mut second = pin!(server.submit(append_request()));
+    assert!(poll!(&mut second).is_pending());
     assert_eq!(server.submit(append_request()).await, Ok(Some(String::new())));
+    assert_eq!(second.await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
     server.kill();
 }
@@ -387,25 +346,19 @@ async fn an_installed_snapshot_counts_towards_the_size_limit() {
     });
     other.snapshot(&mut snapshot);
     assert!(persister.has_room(50));
-    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot {
-        index: 7,
-        term: 1,
-        snapshot: snapshot.into(),
-    });
+    server.install_snapshot_from_leader(&snapshot);
     assert!(!persister.has_room(50), "the snapshot contains 80 bytes");
     server.kill();
 }
 
 /// A state machine that records, whenever it is modified, which applied index the server has
 /// published to readers at that moment.
-#[cfg(feature = "read-index")]
 #[derive(Clone, Default)]
 struct AppliedIndexRecorder {
     applied: Arc<std::sync::OnceLock<tokio::sync::watch::Receiver<Index>>>,
     seen: Arc<Mutex<Vec<Index>>>,
 }
 
-#[cfg(feature = "read-index")]
 impl AppliedIndexRecorder {
     fn record_applied_index(&self) {
         let applied = *self.applied.get().expect("the test has set the receiver").borrow();
@@ -413,7 +366,6 @@ impl AppliedIndexRecorder {
     }
 }
 
-#[cfg(feature = "read-index")]
 impl StateMachine for AppliedIndexRecorder {
     type Command = ();
     type Output = ();
@@ -424,11 +376,13 @@ impl StateMachine for AppliedIndexRecorder {
 
     fn snapshot(&self, _: &mut Vec<u8>) {}
 
-    fn restore(&mut self, _: &mut Decoder<'_>) -> Result<(), DecodeError> {
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
         self.record_applied_index();
-        Ok(())
+        from.get()
     }
+}
 
+impl DurableMachine for AppliedIndexRecorder {
     fn copy(&self) -> Option<Self> {
         Some(self.clone())
     }
@@ -436,7 +390,6 @@ impl StateMachine for AppliedIndexRecorder {
 
 /// The applied index must be published only after the state has changed. Otherwise, a read on
 /// another thread could see stale state.
-#[cfg(feature = "read-index")]
 #[tokio::test(start_paused = true)]
 async fn the_applied_index_is_published_after_the_entry_is_applied() {
     let witness = AppliedIndexRecorder::default();
@@ -445,38 +398,92 @@ async fn the_applied_index_is_published_after_the_entry_is_applied() {
     for _ in 0..2 {
         server.submit(()).await.expect("the server is the leader");
     }
-    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot {
-        index: 7,
-        term: 1,
-        snapshot: Bytes::new(),
-    });
+    // Raft delivers a snapshot that a leader of a later term has sent.
+    let data = labgob::encode(&()).expect("it can be encoded").into();
+    let args = InstallSnapshotArgs {
+        term: 9,
+        leader_id: 0,
+        last_included_index: 7,
+        last_included_term: 9,
+        data,
+    };
+    server.raft().lab().step(|core, now| core.install_snapshot(args, now));
+    let mut applied = server.shared.applied_index.subscribe();
+    applied.wait_for(|index| *index == 7).await.expect("the server is running");
     assert_eq!(*witness.seen.lock().expect("not poisoned"), [0, 1, 2]);
     server.kill();
 }
 
-#[test]
-fn a_retry_receives_the_result_of_the_first_attempt() {
-    let (mut waiting, entry) = (WaitingCallers::new(), Bytes::from("entry"));
-    let mut first = waiting.register_caller((5, 2), entry.clone());
-    assert!(
-        waiting.redirect_result_to_retry((5, 3)).is_none()
-            && waiting.redirect_result_to_retry((6, 2)).is_none()
-    );
-    let mut retry =
-        waiting.redirect_result_to_retry((5, 2)).expect("the entry has not been applied");
-    waiting.answer_caller_at(5, &entry, "five");
-    assert_eq!((first.try_recv().ok(), retry.try_recv()), (None, Ok(Ok("five"))));
-    assert!(waiting.redirect_result_to_retry((5, 2)).is_none());
+/// A store that consists only of its sizes. A command adds to the size of the data, and a
+/// snapshot panics where that of a real store would.
+#[derive(Clone)]
+struct Sizes {
+    data: usize,
+    sessions: usize,
 }
 
-#[test]
-fn a_newer_call_stays_pending_when_an_older_call_is_applied() {
-    let mut calls = PendingCalls::default();
-    calls.insert(7, 1, (4, 1));
-    calls.insert(7, 2, (5, 1));
-    calls.remove_applied_calls(4, 1);
-    assert_eq!(
-        (calls.index_and_term_of(7, 1), calls.index_and_term_of(7, 2)),
-        (None, Some((5, 1)))
-    );
+impl StateMachine for Sizes {
+    type Command = i64;
+    type Output = usize;
+
+    fn apply(&mut self, bytes: i64) -> usize {
+        self.data = self.data.saturating_add_signed(bytes as isize);
+        self.data
+    }
+
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        assert!(self.data + self.sessions <= ENCODED_BYTES_MAX, "the snapshot is too large");
+        out.push(0);
+    }
+
+    fn restore(&mut self, _: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        unreachable!("the server is never restarted")
+    }
+}
+
+impl DurableMachine for Sizes {
+    const HAS_FROZEN_FORMAT: bool = true;
+    const ENFORCES_LIMIT: bool = true;
+
+    fn copy(&self) -> Option<Self> {
+        Some(self.clone())
+    }
+
+    fn bytes(&self) -> Option<usize> {
+        Some(self.data)
+    }
+
+    fn growth(bytes: &i64) -> Growth {
+        Growth::Client((*bytes).try_into().unwrap_or(0))
+    }
+
+    fn refusal(_: i64) -> Option<i64> {
+        Some(0)
+    }
+
+    fn session_bytes(&self) -> usize {
+        self.sessions
+    }
+}
+
+#[tokio::test]
+async fn a_store_that_exceeds_a_snapshot_accepts_only_deletions_and_recovers() {
+    let (limit, half) = (ENCODED_BYTES_MAX - (64 << 20), ENCODED_BYTES_MAX / 2);
+    for (data, sessions) in [(ENCODED_BYTES_MAX + 10_000, 0), (half + 10_000, half)] {
+        let folder = tempfile::tempdir().expect("a folder");
+        let persister = Persister::open(folder.path(), "me").expect("a new folder").limited(limit);
+        let server =
+            start_leader_with_log_limit(&persister, Some(1000), Sizes { data, sessions }).await;
+        for deleted in 1..=100 {
+            assert_eq!(server.submit(-1).await, Ok(data - deleted));
+        }
+        assert_eq!(server.submit(1).await, Ok(data - 100), "the write must be refused");
+        assert_eq!(persister.snapshot_size(), 0);
+        assert_eq!(server.submit(-(data as i64)).await, Ok(0));
+        let mut added = 0;
+        while persister.snapshot_size() == 0 {
+            added += 1;
+            assert_eq!(server.submit(1).await, Ok(added));
+        }
+    }
 }

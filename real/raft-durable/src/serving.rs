@@ -112,7 +112,10 @@ impl ServerConfig {
         // wait for each other's answers.
         if let Some(directory) = &directory {
             let checked = DurableRaft::check_directory(directory, &peers, me).await;
-            checked.map_err(|mismatch| OpenError::Mismatch { directory: directory.clone(), mismatch })?;
+            checked.map_err(|mismatch| OpenError::Mismatch {
+                directory: directory.clone(),
+                mismatch,
+            })?;
         }
         let listener = party.listen(&address).await;
         let listener = listener.map_err(|error| OpenError::Listen { address, error })?;

@@ -17,7 +17,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between two looks at the servers.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a server with an empty directory may need to learn that its group exists.
-pub(crate) const TIME_TO_FIND_GROUP: Duration = Duration::from_millis(500);
+pub const TIME_TO_FIND_GROUP: Duration = Duration::from_millis(500);
 
 /// The RPC of `kvctl init`.
 #[tarpc::service]
@@ -26,7 +26,7 @@ trait FoundingService {
     async fn allow();
 }
 
-impl FoundingService for Raft {
+impl FoundingService for DurableRaft {
     async fn allow(self, _: context::Context) {
         self.allow_founding();
     }

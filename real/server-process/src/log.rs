@@ -9,7 +9,8 @@ pub(crate) fn start_logging() {
     let lines = fmt::layer().with_writer(std::io::stderr).with_target(false).with_ansi(false);
     let ours = Targets::new().with_targets(
         // Each name is a prefix, so `raft` includes `raft_durable`.
-["labrpc", "raft", "kvraft", "shardkv", "server_process", "kv_cluster"].map(|name| (name, LevelFilter::INFO)),
+        ["labrpc", "raft", "kvraft", "shardkv", "server_process", "kv_cluster"]
+            .map(|name| (name, LevelFilter::INFO)),
     );
     tracing_subscriber::registry().with(lines).with(ours).init();
 }

@@ -21,9 +21,10 @@ pub(crate) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> 
     let path = tokio::time::timeout(REQUEST_TIMEOUT, read_request_path(&mut wire)).await??;
     // Ignore the query parameters that Prometheus may add.
     let (status, text) = match path.as_deref().and_then(|path| path.split('?').next()) {
-        Some("/metrics") => {
-            ("200 OK", render_prometheus_metrics(&reporter.report().await, &reporter.persister))
-        }
+        Some("/metrics") => (
+            "200 OK",
+            render_prometheus_metrics(&reporter.report().await, reporter.raft.persister()),
+        ),
         _ => ("404 Not Found", "not found; try GET /metrics\n".into()),
     };
     let head = format!(
@@ -113,10 +114,12 @@ fn resident_bytes() -> u64 {
 #[cfg(test)]
 mod tests {
     use labrpc::{Latency, Network};
-    use raft::{Raft, apply_channel};
+    use raft::apply_channel;
+    use raft_durable::DurableRaft;
     use tokio::{io::duplex, task::yield_now};
 
-    use super::{crate::status::tests::server, *};
+    use super::*;
+    use crate::status::tests::server;
 
     /// Sends a request in these pieces, disconnects, and returns the path that the server has read.
     async fn requested_path(pieces: &[&str]) -> io::Result<Option<String>> {
@@ -154,7 +157,7 @@ mod tests {
         let (persister, end) =
             (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
         let raft = DurableRaft::on_storage(vec![end], 0, persister.clone(), apply_channel().0);
-        let reporter = StatusReporter { name: "me".into(), raft, persister, redis: None };
+        let reporter = StatusReporter { name: "me".into(), raft, redis: None };
         let (_client, server) = duplex(1);
         let client_task =
             tokio::time::timeout(2 * REQUEST_TIMEOUT, serve(Box::new(server), reporter)).await;

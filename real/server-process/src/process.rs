@@ -134,7 +134,11 @@ impl ServerProcess {
 
     /// Returns the source of this server's status reports.
     fn status_reporter(&self, raft: &DurableRaft) -> StatusReporter {
-        StatusReporter { name: self.name.clone(), raft: raft.clone(), redis: self.advertised.clone() }
+        StatusReporter {
+            name: self.name.clone(),
+            raft: raft.clone(),
+            redis: self.advertised.clone(),
+        }
     }
 
     /// Adds the services through which `kvctl` inspects and founds the group.
@@ -145,11 +149,11 @@ impl ServerProcess {
             let peers = own.foreign_peers().into_iter().map(|server| addresses[server].clone());
             peers.chain(controller.iter().flat_map(OneGroup::strangers)).collect()
         };
-            services
-                .with(founding::founding_service(raft))
-                .with(one_group::stranger_service(strangers))
-                .with(crate::registration::default_membership_service())
-                .with(self.status_reporter(raft).service())
+        services
+            .with(founding::founding_service(raft))
+            .with(one_group::stranger_service(strangers))
+            .with(crate::registration::default_membership_service())
+            .with(self.status_reporter(raft).service())
     }
 
     /// Starts serving Redis clients, if `--redis` was given.

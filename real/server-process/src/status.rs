@@ -207,7 +207,7 @@ pub fn leader<'a>(servers: impl IntoIterator<Item = &'a ServerStatus>) -> Option
 #[cfg(test)]
 pub(crate) mod tests {
     use labrpc::{Latency, Network, Server};
-    use raft::apply_channel;
+    use raft::{Persister, apply_channel};
     use tarpc::ServerError;
     use tokio::time::Instant;
 
@@ -289,8 +289,17 @@ pub(crate) mod tests {
             end
         };
         let (persister, (sender, _receiver)) = (Persister::new(), apply_channel());
-        let raft = DurableRaft::on_storage(vec![net.make_end("alone").client()], 0, persister.clone(), sender);
-        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
+        let raft = DurableRaft::on_storage(
+            vec![net.make_end("alone").client()],
+            0,
+            persister.clone(),
+            sender,
+        );
+        raft.lab()
+            .watch_state()
+            .wait_for(|(_, is_leader)| *is_leader)
+            .await
+            .expect("Raft is running");
         let started = [(); 3].map(|()| raft.start("entry").0);
         assert_eq!(started, [1, 2, 3]);
         let silent = || {
@@ -298,8 +307,7 @@ pub(crate) mod tests {
                 std::future::pending::<Result<StatusServiceResponse, ServerError>>()
             })
         };
-        let reporter =
-            StatusReporter { name: "b".into(), raft: raft.clone(), persister, redis: None };
+        let reporter = StatusReporter { name: "b".into(), raft: raft.clone(), redis: None };
         let ends = [end("a", silent()), end("b", reporter.service()), end("c", silent())];
         let start = Instant::now();
         let answer = ask(&ends).await;

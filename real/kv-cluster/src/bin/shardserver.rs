@@ -3,9 +3,11 @@
 use std::process::ExitCode;
 
 use clap::Parser;
+use kv_cluster::{
+    ShardStore,
+    group::{GroupServer, Registration, Router, Transfers, delete_leftover_shards},
+};
 use server_process::{ServerProcess, Settings};
-use kv_cluster::{group::{GroupServer, Registration, Router, Transfers, delete_leftover_shards}, ShardStore};
-use labrpc::End;
 use shardctrler::{Gid, NO_GROUP};
 
 /// Runs one server of a group, which serves the shards that the controller assigns to it. Add a new
@@ -37,21 +39,20 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let controller = controller_group.ends();
     let router = Router::new(process.party.clone(), &controller);
     tokio::spawn(router.clone().follow_controller());
-    let (directory, accepts_loss) = (router.directory(), process.persister.accepts_loss());
+    let (peers, me, persister) = process.raft_arguments();
+    let (directory, accepts_loss) = (router.directory(), persister.accepts_loss());
     let registration = Registration::new(arguments.gid, controller.clone());
-    let server = ShardKvServer::start(shardkv::Place {
-        peers: process.peers.iter().map(End::client).collect(),
-        me: process.me,
-        persister: process.persister.clone(),
+    let server = GroupServer::on_storage(shardkv::Place {
+        peers,
+        me,
+        persister,
         raft_state_bytes_max: Some(arguments.log_bytes_max),
         gid: arguments.gid,
         controller: registration.guarded_controller(),
         make_end: directory.make_end(),
     });
-    server.rsm().enforce_store_limit();
     let services =
         server.services().with(Transfers::of(server.clone()).service()).with(router.service());
-    let services = process.with_status(services, server.raft())?;
     tokio::spawn(delete_leftover_shards(server.clone(), directory.clone()));
     let store = ShardStore::new(server.clone(), directory, controller)
         .with_router(router)

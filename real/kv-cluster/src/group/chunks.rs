@@ -96,7 +96,8 @@ impl ChunkedTransport {
 
     /// Encodes the first chunk of a large shard, or all of a small one.
     pub(super) fn encode(id: HandOver, shard: &Shard) -> Bytes {
-        Chunk::encode(id, shard, 0).unwrap_or_else(|| SHARD.encode(shard).expect("a shard can be encoded").into())
+        Chunk::encode(id, shard, 0)
+            .unwrap_or_else(|| SHARD.encode(shard).expect("a shard can be encoded").into())
     }
 
     /// Adds the received data, and returns the shard if it is complete now. Ignores a chunk that is

@@ -6,13 +6,15 @@
 use std::time::Duration;
 
 use kvraft::clerk::Group;
-use server_process::status;
-use shardkv::HandOver;
 use labrpc::End;
+use server_process::status;
 use shardctrler::Config;
+use shardkv::HandOver;
 use tarpc::context;
 
-use super::{Command, Departure, Directory, GroupServer, ShardKv, TransferEnd, TransferServiceClient};
+use super::{
+    Command, Departure, Directory, GroupServer, ShardKv, TransferEnd, TransferServiceClient,
+};
 
 /// How long a shard waits to be fetched before its owner is asked whether it has the shard already.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -85,11 +87,14 @@ async fn has_reached_owner(id: HandOver, config: &Config, directory: &Directory)
 mod tests {
     use std::sync::Arc;
 
-    use server_process::status::{ServerStatus, StatusServiceRequest, StatusServiceResponse};
     use labrpc::{Server, Service};
+    use server_process::status::{ServerStatus, StatusServiceRequest, StatusServiceResponse};
 
     use super::*;
-    use crate::group::{Shard, transfers::tests::{OTHER, OWN, leader, reconfigure}};
+    use crate::group::{
+        Shard,
+        transfers::tests::{OTHER, OWN, leader, reconfigure},
+    };
     use shardkv::SHARD;
 
     /// The shard leaves its source in configuration 1, and passes through another group.

@@ -13,8 +13,10 @@ use std::{
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use kvraft::clerk::ROUND_PAUSE;
-use server_process::registration::{ControllerView, MembershipService, MembershipServiceClient, RegistryServiceClient};
 use labrpc::{End, Service, tcp::Party};
+use server_process::registration::{
+    ControllerView, MembershipService, MembershipServiceClient, RegistryServiceClient,
+};
 use shardctrler::Gid;
 use tarpc::{
     context::{self, Context},

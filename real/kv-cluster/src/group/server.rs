@@ -172,11 +172,15 @@ impl Replicated for DurableGroup {
             }
             None => real_client(&server).pull(context::current(), id).await?,
         };
-        let warn = |error: &_| tracing::warn!("cannot decode the data of shard {}: {error}", id.shard);
+        let warn =
+            |error: &_| tracing::warn!("cannot decode the data of shard {}: {error}", id.shard);
         Ok(reply.ok().filter(|contents| next_piece(contents).inspect_err(warn).is_ok()))
     }
 
-    async fn request_deletion(server: ServerRpcClient, id: HandOver) -> Result<Option<()>, RpcError> {
+    async fn request_deletion(
+        server: ServerRpcClient,
+        id: HandOver,
+    ) -> Result<Option<()>, RpcError> {
         Ok(real_client(&server).delete(context::current(), id).await?.ok())
     }
 }

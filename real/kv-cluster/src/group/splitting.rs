@@ -12,38 +12,38 @@ use crate::{Kv, values::BUCKETS};
 /// size.
 const CHUNK_BYTES: usize = 1 << 20;
 
-    /// Returns the chunk with number `first`, and the number of the next chunk if there is one. The
-    /// first chunk has number 0. All servers divide the same data in the same way, so each chunk
-    /// may come from a different server.
-    pub(super) fn select_chunk(shard: &Shard, first: u64) -> (Shard, Option<u64>) {
-        let (values, clients) = (&shard.machine().values, &shard.sessions().last);
-        let mut answers = BTreeMap::<u64, usize>::new();
-        for (client, (_, answer)) in clients {
-            *answers.entry(client % BUCKETS).or_default() +=
-                size_of::<ClientId>() + answer.as_ref().map_or(0, String::len);
-        }
-        let mut bytes = 0;
-        let next = (first..BUCKETS).find(|number| {
-            let is_next = bytes >= CHUNK_BYTES;
-            bytes += values.bucket_bytes(*number) + answers.get(number).unwrap_or(&0);
-            is_next
-        });
-        let numbers = first..next.unwrap_or(BUCKETS);
-        let selected = clients.iter().filter(|(client, _)| numbers.contains(&(*client % BUCKETS)));
-        let sessions = selected.map(|(client, last)| (*client, last.clone())).collect();
-        let mut chunk = Shard::new(Kv { values: values.select_buckets(numbers) });
-        chunk.parts_mut().1.last = sessions;
-        (chunk, next)
+/// Returns the chunk with number `first`, and the number of the next chunk if there is one. The
+/// first chunk has number 0. All servers divide the same data in the same way, so each chunk
+/// may come from a different server.
+pub(super) fn select_chunk(shard: &Shard, first: u64) -> (Shard, Option<u64>) {
+    let (values, clients) = (&shard.machine().values, &shard.sessions().last);
+    let mut answers = BTreeMap::<u64, usize>::new();
+    for (client, (_, answer)) in clients {
+        *answers.entry(client % BUCKETS).or_default() +=
+            size_of::<ClientId>() + answer.as_ref().map_or(0, String::len);
     }
+    let mut bytes = 0;
+    let next = (first..BUCKETS).find(|number| {
+        let is_next = bytes >= CHUNK_BYTES;
+        bytes += values.bucket_bytes(*number) + answers.get(number).unwrap_or(&0);
+        is_next
+    });
+    let numbers = first..next.unwrap_or(BUCKETS);
+    let selected = clients.iter().filter(|(client, _)| numbers.contains(&(*client % BUCKETS)));
+    let sessions = selected.map(|(client, last)| (*client, last.clone())).collect();
+    let mut chunk = Shard::new(Kv { values: values.select_buckets(numbers) });
+    chunk.parts_mut().1.last = sessions;
+    (chunk, next)
+}
 
-    /// Adds the keys and sessions of `chunk` to `shard`.
-    pub(super) fn add_chunk(shard: &mut Shard, mut chunk: Shard) {
-        let (kv, sessions) = shard.parts_mut();
-        for (key, value) in chunk.machine().values.iter() {
-            kv.values.insert(key, value);
-        }
-        sessions.last.extend(chunk.parts_mut().1.last.drain());
+/// Adds the keys and sessions of `chunk` to `shard`.
+pub(super) fn add_chunk(shard: &mut Shard, mut chunk: Shard) {
+    let (kv, sessions) = shard.parts_mut();
+    for (key, value) in chunk.machine().values.iter() {
+        kv.values.insert(key, value);
     }
+    sessions.last.extend(chunk.parts_mut().1.last.drain());
+}
 
 #[cfg(test)]
 mod tests {

@@ -137,8 +137,7 @@ impl TransferService for Transfers {
     }
 
     async fn awaits(self, _: Context, id: HandOver) -> Result<bool, Refusal> {
-        self.read_state_for_transfer(id, |group| group.awaits(id))
-        .await
+        self.read_state_for_transfer(id, |group| group.awaits(id)).await
     }
 
     async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
@@ -161,7 +160,8 @@ impl TransferService for Transfers {
         // first attempt may still be replicating.
         let _guard = self.bring_lock.lock().await;
         // A group that has not reached this transfer's configuration would ignore the data.
-        let needs = |group: &GroupMachine| group.awaits(id) && group.incomplete.expects(id, &contents);
+        let needs =
+            |group: &GroupMachine| group.awaits(id) && group.incomplete.expects(id, &contents);
         if self.read_state_for_transfer(id, needs).await? {
             self.submit(Command::Install { id, contents }).await?;
         }

@@ -11,9 +11,10 @@ use std::{
 
 use clap::Parser;
 use kv_cluster::{KvServer, KvStore};
+use labrpc::{Latency, Network, tcp::Party};
+use raft::{Persister, apply_channel};
+use raft_durable::DurableRaft;
 use server_process::{CLUSTER, ServerProcess, Settings, founding::found_group, status};
-use raft::{Persister, Raft, apply_channel};
-use labrpc::{End, Latency, Network, tcp::Party};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -243,8 +244,12 @@ fn a_panic_makes_the_server_exit() {
         let persister =
             Persister::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
         let end = Network::new(1, Latency::None).make_end("me").client();
-        let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
-        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
+        let raft = DurableRaft::on_storage(vec![end], 0, persister.clone(), apply_channel().0);
+        raft.lab()
+            .watch_state()
+            .wait_for(|(_, is_leader)| *is_leader)
+            .await
+            .expect("Raft is running");
         raft.start("no command");
         persister.flushed().await;
         raft.kill();
@@ -281,17 +286,16 @@ async fn the_settings_take_effect() {
     let names = process.peers.iter().map(|end| end.client::<(), ()>().server_name());
     assert_eq!(names.collect::<Vec<_>>(), ["kv-0", "kv-1"].map(|name| Some(name.to_owned())));
 
-    let peers = process.peers.iter().map(End::client).collect();
+    let (peers, me, _) = process.raft_arguments();
     // A server on the labs' storage needs no founding.
-    let server = KvServer::start(peers, process.me, Persister::new(), None);
-    let services =
-        process.with_status(server.services(), server.raft()).expect("its ports are known");
-    let answer =
-        status::ask(&[End::local(services.clone())]).await.remove(0).expect("the server answers");
-    assert_eq!(answer.redis.as_deref(), Some("kv.example:6379"));
-
-    let store = KvStore::new(server.raft().clone(), &services, process.peers.clone());
+    let server = KvServer::on_storage(peers, me, Persister::new(), None);
+    let store = KvStore::new(&server, process.peers.clone());
     process.open_redis(server.raft(), store).expect("its port is open");
+    let (end, raft) = (process.peers[me].clone(), server.raft().clone());
+    tokio::spawn(async move { process.serve(labrpc::Server::new(), &raft).await });
+    let answer = status::ask_within(&[end], Duration::from_secs(20)).await.remove(0);
+    assert_eq!(answer.expect("the server answers").redis.as_deref(), Some("kv.example:6379"));
+
     let mut client = TcpStream::connect(redis).await.expect("the server is listening");
     client.write_all(b"GET k\r\nQUIT\r\n").await.expect("the server is listening");
     let mut answer = String::new();

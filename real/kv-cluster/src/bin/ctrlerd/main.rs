@@ -30,6 +30,11 @@ fn main() -> ExitCode {
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let process = ServerProcess::take(arguments.settings, server_process::CONTROLLER).await?;
     let (peers, me, persister) = process.raft_arguments();
-    let server = DurableServer::<ControllerWithGroupIds>::on_storage(peers, me, persister, Some(LOG_BYTES_MAX));
+    let server = DurableServer::<ControllerWithGroupIds>::on_storage(
+        peers,
+        me,
+        persister,
+        Some(LOG_BYTES_MAX),
+    );
     process.serve(services::all(&server), server.raft()).await
 }

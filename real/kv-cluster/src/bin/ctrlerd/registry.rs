@@ -8,9 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvraft::StateMachine;
-use server_process::registration::{AddressChanges, Application, ControllerView};
+use kvraft_durable::DurableMachine;
 use labgob::{DecodeError, Decoder, Tag};
 use serde::{Deserialize, Serialize};
+use server_process::registration::{AddressChanges, Application, ControllerView};
 use shardctrler::{Command as LabCommand, Config, ConfigNum, Gid, NEWEST, Refusal, ShardCtrler};
 
 /// The type tag of the group IDs in a snapshot, where they follow the configurations.

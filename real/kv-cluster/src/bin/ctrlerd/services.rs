@@ -2,10 +2,14 @@
 
 use std::sync::Arc;
 
+use kvraft::{
+    clerk::Identity,
+    service::{Reply, ServiceEnd},
+    session::Request,
+};
 use kvraft_durable::DurableServer;
-use kvraft::{clerk::Identity, service::{Reply, ServiceEnd}, session::Request};
-use server_process::registration::{Application, ControllerView, RegistryService};
 use labrpc::{End, Service};
+use server_process::registration::{Application, ControllerView, RegistryService};
 use shardctrler::{Gid, NEWEST};
 use tarpc::{context::Context, server::Serve};
 
@@ -14,11 +18,11 @@ use crate::registry::{Command, ControllerWithGroupIds};
 /// Returns the services for clerks, groups and `kvctl`.
 pub(crate) fn all(server: &DurableServer<ControllerWithGroupIds>) -> labrpc::Server {
     let handler = Handler { server: server.clone(), process: rand::random() };
-    labrpc::Server::new().with(clerk_service(server)).with(
-        Service::new("RegistryService", move |context, request| {
+    labrpc::Server::new()
+        .with(clerk_service(server))
+        .with(Service::new("RegistryService", move |context, request| {
             RegistryService::serve(handler.clone()).serve(context, request)
-        }),
-    )
+        }))
 }
 
 /// Returns the lab's service for clerks, except that a Join is logged as [`Command::JoinNew`].

@@ -1,9 +1,12 @@
 //! `kvctl readdress`, and the checks that a group's addresses lead to servers of this cluster.
 
 use futures::future::join_all;
-use kvraft::clerk::{Group, ROUND_PAUSE};
-use server_process::{Usage, registration::{RegistryEnd, RegistryServiceClient}};
 use kv_cluster::group::{Registration, Router};
+use kvraft::clerk::{Group, ROUND_PAUSE};
+use server_process::{
+    Usage,
+    registration::{RegistryEnd, RegistryServiceClient},
+};
 use shardctrler::Gid;
 use tarpc::context;
 

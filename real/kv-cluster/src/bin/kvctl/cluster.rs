@@ -12,13 +12,13 @@ use std::{
 use anyhow::Context;
 use clap::Args;
 use console::Style;
-use server_process::{CLUSTER, founding::found_group};
-use raft::Persister;
 use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Party};
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
+use raft::Persister;
+use server_process::{CLUSTER, founding::found_group};
 use shardctrler::{Clerk, Gid};
 use tokio::{
     io::{AsyncBufReadExt, BufReader},

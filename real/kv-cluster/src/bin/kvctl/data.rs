@@ -7,10 +7,10 @@ use std::{
 };
 
 use clap::Subcommand;
-use kv_cluster::{KvClerk, Command, slot, text, AnyClerk, NO_GROUP_MESSAGE, stored_key};
+use kv_cluster::{AnyClerk, KvClerk, NO_GROUP_MESSAGE, ShardClerk, slot, stored_key, text};
+use serde_json::json;
 use server_process::one_group::OneGroup;
 use shardkv::key2shard;
-use serde_json::json;
 
 use crate::ConnectionArgs;
 
@@ -29,7 +29,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
     let (Command::Get { key } | Command::Put { key, .. } | Command::Append { key, .. }) = &command;
     let mut clerk = create_clerk(connection, &text(key)).await?;
     let answer = match &command {
-        Command::Get { .. } => clerk.submit(kv::Command::Get { key: text(key) }).await,
+        Command::Get { .. } => clerk.submit(kv_cluster::Command::Get { key: text(key) }).await,
         Command::Put { value, .. } => {
             return clerk.put(text(key), text(value)).await.map_err(anyhow::Error::msg);
         }
@@ -65,7 +65,7 @@ async fn create_clerk(connection: &ConnectionArgs, key: &str) -> anyhow::Result<
         if let Some(reason) = router.refusal(config.shards[shard], addresses).await {
             anyhow::bail!(reason);
         }
-        let clerk = shardkv::Clerk::new(&controller, router.directory().make_end());
+        let clerk = ShardClerk::for_store(&controller, router.directory().make_end());
         return Ok(AnyClerk::Lab4(Box::new(clerk)));
     }
     let ends = OneGroup::new(&party, connection.required_addresses()?).ends();

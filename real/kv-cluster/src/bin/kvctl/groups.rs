@@ -4,10 +4,10 @@ use std::{collections::BTreeMap, future::ready};
 
 use clap::Subcommand;
 use futures::{StreamExt, stream::FuturesUnordered};
-use kvraft::clerk::ROUND_PAUSE;
-use server_process::{Usage, registration::Application};
-use raft_durable::GroupReport;
 use kv_cluster::group::Registration;
+use kvraft::clerk::ROUND_PAUSE;
+use raft_durable::GroupReport;
+use server_process::{Usage, registration::Application};
 use shardctrler::{Clerk, Config, Gid, NEWEST};
 
 use crate::{ConnectionArgs, addresses, history::ConfigCache, probe, recover, waiting};

@@ -2,8 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use server_process::{Usage, founding::{self, FoundedPart, Founding}};
 use serde_json::json;
+use server_process::{
+    Usage,
+    founding::{self, FoundedPart, Founding},
+};
 
 use crate::{ConnectionArgs, probe};
 

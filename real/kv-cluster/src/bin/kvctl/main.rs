@@ -16,13 +16,13 @@ mod waiting;
 use std::{io::ErrorKind, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{ArgMatches, Args, FromArgMatches, Parser, Subcommand, parser::ValueSource};
-use server_process::{CLUSTER, Usage, one_group::OneGroup};
 use kv_cluster::group::Router;
 use labrpc::{
     End, idle_timeout,
     tcp::{Party, Tls},
 };
 use serde::Serialize;
+use server_process::{CLUSTER, Usage, one_group::OneGroup};
 
 /// Queries and manages a cluster of Lab 3 (--servers) or Lab 4 (--controller).
 #[derive(Parser)]

@@ -3,8 +3,8 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use server_process::Usage;
 use labrpc::tcp::Party;
+use server_process::Usage;
 use shardctrler::Gid;
 use tokio::time::Instant;
 

@@ -1,10 +1,13 @@
 //! Recovers the shards that were assigned to a group that is gone for good, or has lost them.
 
 use bytes::Bytes;
+use kv_cluster::group::{
+    Directory, ServerEnd, Shard, ShardKvServiceClient, ShardPieceEnd, ShardPieceServiceClient,
+    TransferEnd, TransferServiceClient, next_piece,
+};
 use kvraft::clerk::{Group, ROUND_PAUSE};
-use shardkv::{HandOver, Refusal, SHARD};
-use kv_cluster::group::{ServerEnd, Shard, ShardKvServiceClient, Directory, ShardPieceEnd, ShardPieceServiceClient, TransferEnd, TransferServiceClient, next_piece};
 use shardctrler::{ConfigNum, Gid, N_SHARDS};
+use shardkv::{HandOver, Refusal, SHARD};
 use tarpc::{client::RpcError, context};
 
 use crate::history::{ConfigCache, OwnershipPeriod};

@@ -3,10 +3,13 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use futures::future::join_all;
-use server_process::{one_group::StrangerServiceClient, status::{self, ServerStatus}};
 use kv_cluster::group::Directory;
 use labrpc::End;
 use serde::Serialize;
+use server_process::{
+    one_group::StrangerServiceClient,
+    status::{self, ServerStatus},
+};
 use shardctrler::{Clerk, NO_GROUP};
 use tarpc::context;
 

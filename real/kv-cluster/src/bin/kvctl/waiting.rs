@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
-use server_process::status;
-use shardkv::HandOver;
 use kv_cluster::group::{Directory, Transfer, TransferServiceClient};
 use labrpc::End;
 use serde::Serialize;
+use server_process::status;
 use shardctrler::{Config, Gid, N_SHARDS, NO_GROUP};
+use shardkv::HandOver;
 use tarpc::context;
 
 use crate::{history::ConfigCache, probe, recover};
