@@ -10,7 +10,7 @@
 //! | `rules` | are the bold sentences of each milestone's section exactly its rules? |
 //! | `chapters` | is each chapter complete, and does it quote the sources exactly? |
 //! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
-//! | `crates`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |
+//! | `crates`, `manifests`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |
 //! | `figures` | are the README's figures the measured ones? |
 
 mod chapters;
@@ -20,6 +20,7 @@ mod crates;
 mod facts;
 mod figures;
 mod links;
+mod manifests;
 mod names;
 mod pages;
 mod portability;

@@ -1,0 +1,67 @@
+//! Checks that the labs' manifests are complete, both for submissions and for outside users.
+
+use std::process::Command;
+
+use test_support::output_to_string;
+
+use super::pages::{read, workspace};
+
+/// Returns the unconditional dependencies of the crate in this folder of the workspace.
+fn dependencies(folder: &str) -> Vec<String> {
+    let manifest = read(format!("{folder}/Cargo.toml"));
+    let lines = manifest.lines().skip_while(|line| *line != "[dependencies]").skip(1);
+    let table = lines.take_while(|line| !line.starts_with('['));
+    table.filter_map(|line| line.strip_suffix(".workspace = true")).map(str::to_owned).collect()
+}
+
+/// The grader builds a submission with the reference solution's manifest, so that manifest must
+/// list every dependency that a blank handout lets students use.
+#[test]
+fn the_services_provide_the_crates_of_their_blank_handouts() {
+    for lab in ["kvraft", "shardctrler", "shardkv"] {
+        let provided = dependencies(lab);
+        let mut missing = dependencies(&format!("tools/handout/blank-solutions/{lab}"));
+        assert!(!missing.is_empty(), "the blank {lab} lists no dependencies");
+        missing.retain(|name| !provided.contains(name));
+        assert!(missing.is_empty(), "{lab}/Cargo.toml lacks {missing:?}");
+    }
+}
+
+/// `cargo package` works for every library, so its manifest is complete for outside users.
+#[test]
+fn every_library_can_be_packed() {
+    let libraries = [
+        "labgob",
+        "plain-text",
+        "known-tokio",
+        "labrpc",
+        "raft-storage",
+        "raft",
+        "redis-front-end",
+        "kvraft",
+        "shardctrler",
+        "shardkv",
+        "mapreduce",
+        "linearizability",
+    ];
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args([
+        "package",
+        "--quiet",
+        "--offline",
+        "--no-verify",
+        "--exclude-lockfile",
+        "--allow-dirty",
+    ]);
+    cargo.arg("--target-dir").arg(folder.path()).current_dir(workspace());
+    let output = cargo
+        .args(libraries.iter().flat_map(|name| ["-p", name]))
+        .output()
+        .expect("cargo is there");
+    assert!(output.status.success(), "{}", output_to_string(&output.stderr));
+    for name in libraries {
+        let packed = format!("package/{name}-{}.crate", env!("CARGO_PKG_VERSION"));
+        assert!(folder.path().join(&packed).exists(), "{packed}");
+    }
+}
