@@ -1,44 +1,29 @@
-//! Tests that the interfaces of earlier releases keep working, as `docs/src/compatibility.md`
-//! promises. These tests use the interfaces exactly as they were released. If you have to change
-//! such a use, you are breaking other people's programs, so add a new function and deprecate the
-//! old one instead.
+//! Files that earlier releases have written. Every later release must read them without loss, as
+//! `docs/src/compatibility.md` promises. `data/README.md` describes each file, and names its test.
 //!
-//! | file | protects |
-//! | --- | --- |
-//! | `tests/interfaces` | programs written against our crates |
-//! | `tests/harnesses` | tests written with the harnesses of the suites |
-//! | `tests/manifests.rs` | solutions written from a blank handout |
-//! | `tests/commands.rs`, `data/commands.txt` | scripts that call `make`, `lab` and `cargo package` |
-//!
-//! `torture/tests/programs/released_data.rs` opens the data directories of earlier releases, and
-//! `make check-handout` compiles their solutions. Both take the list of [`releases`] from here.
+//! The tests in this crate open the files of the tools and of MapReduce, and check the type tags.
+//! Data directories need sockets and disks, so their tests are in `torture/tests/programs`.
 
-/// A released commit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Release {
-    /// The abbreviated hash of the commit.
-    pub commit: &'static str,
-    /// The version of the data directories that its servers write.
-    pub data_format: u32,
+use std::{
+    fs::File,
+    path::{Path, PathBuf},
+};
+
+use flate2::read::GzDecoder;
+use tempfile::TempDir;
+
+/// Returns the path of a file in the folder `data`.
+pub fn path(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data").join(name)
 }
 
-impl Release {
-    /// Returns whether this is the release `commit` or a later one.
-    ///
-    /// # Panics
-    /// Panics if `commit` is not a release.
-    pub fn is_at_least(self, commit: &str) -> bool {
-        let position = |commit: &str| {
-            releases().position(|release| release.commit == commit).expect("it is a release")
-        };
-        position(self.commit) >= position(commit)
-    }
-}
-
-/// Returns the releases in `releases.txt`, oldest first.
-pub fn releases() -> impl Iterator<Item = Release> {
-    include_str!("../releases.txt").lines().filter(|line| !line.starts_with('#')).map(|line| {
-        let (commit, format) = line.split_once(' ').expect("a line has two columns");
-        Release { commit, data_format: format.parse().expect("a format is a number") }
-    })
+/// Unpacks the archive `data/NAME.tar.gz` into a temporary folder.
+///
+/// # Panics
+/// Panics if the archive does not exist or cannot be unpacked.
+pub fn unpack(name: &str) -> TempDir {
+    let archive = File::open(path(&format!("{name}.tar.gz"))).expect("the archive exists");
+    let folder = tempfile::tempdir().expect("a folder");
+    tar::Archive::new(GzDecoder::new(archive)).unpack(folder.path()).expect("it can be unpacked");
+    folder
 }

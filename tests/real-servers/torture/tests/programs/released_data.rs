@@ -1,21 +1,14 @@
 //! Checks that servers can open the data directories of earlier releases without losing data.
 //! `tests/stored-data/data/README.md` describes their contents.
 
-use std::{
-    collections::BTreeMap,
-    fs::{self, File},
-    path::{Path, PathBuf},
-    process::Stdio,
-};
+use std::{collections::BTreeMap, fs, path::Path, process::Stdio};
 
-use flate2::read::GzDecoder;
 use kvraft::{
     KvClerk,
     real_server::{registration::RegistryServiceClient, text},
 };
 use labrpc::{End, tcp::Party};
 use shardkv::real_server::{AnyClerk, Directory};
-use stored_data::{Release, releases};
 
 use crate::harness::{
     Group, command_for_program, copy_directory, kvctl_output, random_loopback_host,
@@ -24,20 +17,15 @@ use crate::harness::{
 
 /// The first release, which did not support INCR.
 const FIRST_RELEASE: &str = "d9b76f1";
+/// The releases that have archives of Labs 3 and 4, each with the data format that it writes.
+const RELEASES: [(&str, u8); 5] =
+    [(FIRST_RELEASE, 1), ("c895a2b", 1), ("1494174", 2), ("8f2d8de3", 3), ("c17eba5b", 4)];
 
-fn archive_path(release: &str, name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../stored-data/data");
-    folder.join(format!("{release}-{name}.tar.gz"))
-}
-
-/// Returns the releases that have an archive of this name. Each released format must have one.
-fn releases_with_archive(name: &str) -> Vec<&'static str> {
-    let archived: Vec<_> = releases().filter(|it| archive_path(it.commit, name).exists()).collect();
-    for Release { commit, data_format } in releases() {
-        let is_covered = archived.iter().any(|it| it.data_format == data_format);
-        assert!(is_covered, "no archive of {name} has the data format of {commit}");
+#[test]
+fn every_earlier_data_format_has_an_archive() {
+    for format in 1..raft::persister::FORMAT {
+        assert!(RELEASES.iter().any(|(_, written)| *written == format), "format {format}");
     }
-    archived.iter().map(|it| it.commit).collect()
 }
 
 /// Unpacks a release's archive. Returns its folder, and a function that gives a group's data
@@ -46,9 +34,7 @@ fn unpack_archive(
     release: &str,
     name: &str,
 ) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
-    let archive = File::open(archive_path(release, name)).expect("it is in the project");
-    let folder = tempfile::tempdir().expect("a folder");
-    tar::Archive::new(GzDecoder::new(archive)).unpack(folder.path()).expect("it can be unpacked");
+    let folder = stored_data::unpack(&format!("{release}-{name}"));
     let servers = folder.path().join(name).to_string_lossy().into_owned();
     (folder, move |group| [0, 1, 2].map(|id| format!("{servers}/{group}-{id}")))
 }
@@ -86,7 +72,7 @@ fn assert_all_keys_readable(release: &str, make_clerk: impl FnOnce(&Party) -> An
 /// Reads every key from the data directories of servers that were shut down cleanly.
 #[test]
 fn data_of_lab_3_opens_without_loss() {
-    for release in releases_with_archive("lab-3") {
+    for (release, _) in RELEASES {
         let (_folder, folders) = unpack_archive(release, "lab-3");
         let group =
             Group::start_on_folders("kvserver", &random_loopback_host(), 7000, &[], folders("kv"));
@@ -101,7 +87,7 @@ fn data_of_lab_3_opens_without_loss() {
 /// Reads every key and the configuration from the data directories of servers that were killed.
 #[test]
 fn data_of_lab_4_opens_without_loss() {
-    for release in releases_with_archive("lab-4") {
+    for (release, _) in RELEASES {
         let config = check_lab_4_archive(release);
         if [FIRST_RELEASE, "1494174"].contains(&release) {
             assert!(config.starts_with("configuration 7\n"), "{release}: {config}");
@@ -217,7 +203,7 @@ fn data_of_a_newer_version_is_refused() {
 /// the certificates named in it are missing.
 #[test]
 fn the_server_accepts_the_configuration_file_of_an_earlier_release() {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../stored-data/data/kvserver.toml");
+    let file = stored_data::path("kvserver.toml");
     let mut server = command_for_program("kvserver");
     let output = server
         .arg("--config")

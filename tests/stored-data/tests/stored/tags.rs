@@ -8,8 +8,6 @@ use raft::{Persister, log::Entry};
 use shardctrler::ShardCtrler;
 use shardkv::{SHARD, ShardKv};
 
-use crate::labs::{block_on_virtual_clock, ends};
-
 /// The tag of the part of Raft's saved state that is stored apart from the log entries.
 const RAFT_HEAD_TAG: u32 = 0x1fd7_5963;
 /// The tag of an entry of Raft's log.
@@ -41,26 +39,23 @@ fn snapshot(machine: &impl StateMachine) -> Vec<u8> {
 }
 
 /// A log must stay readable after its types have been moved or renamed.
-#[test]
-fn the_tags_in_a_log_are_unchanged() {
-    block_on_virtual_clock(async {
-        let (net, persister) = (Network::new(6, Latency::None), Persister::new());
-        let peers =
-            ends(&net, "alone", &["alone".into()]).iter().map(labrpc::End::client).collect();
-        let server = KvServer::start(peers, 0, persister.clone(), None);
-        net.add_server("alone", server.services());
-        kvraft::KvClerk::new(&ends(&net, "clerk", &["alone".into()])).put("k", "v").await;
-        let state = persister.raft_state();
-        let record = &state.records[0];
-        assert_eq!(
-            [leading_tag(&state.head), leading_tag(record)],
-            [RAFT_HEAD_TAG, RAFT_ENTRY_TAG]
-        );
-        let entry: Entry = Tag::new("raft::log::Entry").decode(record).expect("an entry");
-        assert_eq!(leading_tag(&entry.command), KV_ENTRY_TAG);
-        server.kill();
-        net.cleanup();
-    });
+#[tokio::test(start_paused = true)]
+async fn the_tags_in_a_log_are_unchanged() {
+    let (net, persister) = (Network::new(6, Latency::None), Persister::new());
+    let peers = vec![net.make_end("alone").client()];
+    let server = KvServer::start(peers, 0, persister.clone(), None);
+    net.add_server("alone", server.services());
+    let end = net.make_end("clerk");
+    net.connect("clerk", "alone");
+    net.enable("clerk", true);
+    kvraft::KvClerk::new(&[end]).put("k", "v").await;
+    let state = persister.raft_state();
+    let record = &state.records[0];
+    assert_eq!([leading_tag(&state.head), leading_tag(record)], [RAFT_HEAD_TAG, RAFT_ENTRY_TAG]);
+    let entry: Entry = Tag::new("raft::log::Entry").decode(record).expect("an entry");
+    assert_eq!(leading_tag(&entry.command), KV_ENTRY_TAG);
+    server.kill();
+    net.cleanup();
     assert_eq!(tag_as_number(ExactlyOnce::<ShardCtrler>::ENTRY), Some(CONTROLLER_ENTRY_TAG));
     assert_eq!(tag_as_number(ShardKv::ENTRY), Some(GROUP_ENTRY_TAG));
     assert_eq!(tag_as_number(Some(SHARD)), Some(SHARD_CONTENTS_TAG));

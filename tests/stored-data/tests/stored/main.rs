@@ -1,0 +1,3 @@
+//! Opens the files that earlier releases have written, and checks their contents.
+
+mod tags;
