@@ -51,6 +51,8 @@ mod tests;
 use std::sync::atomic::AtomicU64;
 
 pub(crate) use self::durable::DurableBackend;
+#[cfg(feature = "faults")]
+pub use self::rejoin::layouts;
 #[cfg(feature = "disk")]
 pub use self::rejoin::{GroupReport, Mismatch};
 use crate::{Persister, RaftEnd, ServerId, node::Shared};

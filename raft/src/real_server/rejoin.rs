@@ -4,6 +4,8 @@
 //! storage never loses data, so the labs skip this step.
 
 mod group;
+#[cfg(feature = "faults")]
+pub mod layouts;
 mod record;
 mod recovery;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 mod registry;
 mod services;
+mod stored;
 
 use std::process::ExitCode;
 

@@ -12,58 +12,14 @@ use kvraft::{
     real_server::registration::{AddressChanges, Application, ControllerView},
 };
 use labgob::{DecodeError, Decoder, Tag};
-use serde::{Deserialize, Serialize};
-use shardctrler::{Command as LabCommand, Config, ConfigNum, Gid, NEWEST, Refusal, ShardCtrler};
+use shardctrler::{Command as LabCommand, Config, Gid, NEWEST, Refusal, ShardCtrler};
+
+use crate::stored::{Command, GroupRecords};
 
 /// The type tag of the group IDs in a snapshot, where they follow the configurations.
 const GROUP_IDS_TAG: Tag = Tag::new("shardctrler group ids");
 /// The type tag of the [`GroupRecords`] in a snapshot, where they follow the group IDs.
 const RECORDS_TAG: Tag = Tag::new("shardctrler group records");
-
-/// The commands of Lab 4A in their original order, followed by our own. Clerks, and logs in data
-/// formats 1 and 2, use the lab's own `Command` type, whose variants are encoded like the first
-/// four here.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Command {
-    Join {
-        servers: BTreeMap<Gid, Vec<String>>,
-    },
-    Leave {
-        gids: Vec<Gid>,
-    },
-    Move {
-        shard: usize,
-        gid: Gid,
-    },
-    Query {
-        num: ConfigNum,
-    },
-    /// Only stored logs contain this command. New ones have `Admit`.
-    Register {
-        gid: Gid,
-        id: u64,
-    },
-    /// A Join since data format 4. Unlike after an older Join, a group that has no ID yet is known
-    /// to have no data.
-    JoinNew {
-        servers: BTreeMap<Gid, Vec<String>>,
-    },
-    Admit(Application),
-    Readdress {
-        gid: Gid,
-        addresses: Vec<String>,
-    },
-}
-
-/// What the controller records about the groups besides their IDs.
-#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct GroupRecords {
-    /// The groups whose first Join was a [`Command::JoinNew`].
-    joined_new: BTreeSet<Gid>,
-    /// The groups whose latest application was refused.
-    refused: BTreeSet<Gid>,
-    addresses: AddressChanges,
-}
 
 /// The state machine of `ctrlerd`: the controller of Lab 4A, and the random ID that each group has
 /// registered.

@@ -13,7 +13,7 @@ use labrpc::{End, Service};
 use shardctrler::{Gid, NEWEST};
 use tarpc::{context::Context, server::Serve};
 
-use crate::registry::{Command, ControllerWithGroupIds};
+use crate::{registry::ControllerWithGroupIds, stored::Command};
 
 /// Returns the services for clerks, groups, `kvctl` and Raft.
 pub(crate) fn all(server: &Server<ControllerWithGroupIds>) -> labrpc::Server {

@@ -1,13 +1,17 @@
 //! Compares the layout of all stored and transmitted types with the layout that was recorded for
 //! the current version. `tests/stored-data/data` has one file per version.
 
-use std::{fs, path::Path};
+#[path = "../../../../../shardctrler/src/bin/ctrlerd/stored.rs"]
+mod ctrlerd;
+
+use std::{collections::BTreeMap, fs, path::Path};
 
 use kvraft::{
     Kv, StateMachine,
     kv::Command,
     real_server::{
-        registration::{MembershipEnd, RegistrationEnd, RegistryEnd},
+        one_group::{StrangerServiceRequest, StrangerServiceResponse},
+        registration::{MembershipEnd, RegistryEnd},
         status::StatusEnd,
     },
     service::ServiceEnd,
@@ -17,8 +21,11 @@ use labgob::layout;
 use labrpc::{ClientEnd, tcp::PROTOCOL};
 use raft::{RaftEnd, persister::FORMAT};
 use serde::de::DeserializeOwned;
-use shardctrler::ShardCtrler;
-use shardkv::{ServerEnd, Shard, ShardKv, real_server::TransferEnd};
+use shardctrler::{Gid, ShardCtrler};
+use shardkv::{
+    ServerEnd, Shard, ShardKv,
+    real_server::{Chunk, ChunkedTransport, ShardPieceEnd, TransferEnd},
+};
 
 /// Describes the layout of all requests and replies that pass through an endpoint.
 trait MessageLayout {
@@ -31,13 +38,21 @@ impl<Req: DeserializeOwned, Resp: DeserializeOwned> MessageLayout for ClientEnd<
     }
 }
 
+/// The recorded services that no released program calls, and that servers no longer offer.
+const UNUSED_SERVICES: [&str; 1] = ["registration"];
+
+fn without_unused_parts(recording: &str) -> String {
+    let is_used = |part: &&str| !UNUSED_SERVICES.contains(&part.lines().next().unwrap_or_default());
+    recording.split("\n# ").filter(is_used).collect::<Vec<_>>().join("\n# ")
+}
+
 #[track_caller]
 fn assert_matches_recording(name: &str, number: u32, parts: &[(&str, String)]) {
     let parts: Vec<String> =
         parts.iter().map(|(title, layout)| format!("# {title}\n{layout}")).collect();
     let (now, file) = (parts.join("\n"), format!("{name}-{number}.txt"));
-    let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../stored-data/data").join(&file);
-    if fs::read_to_string(&recorded).is_ok_and(|before| before == now) {
+    let recorded = stored_data::path(&file);
+    if fs::read_to_string(&recorded).is_ok_and(|before| without_unused_parts(&before) == now) {
         return;
     }
     let new = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file);
@@ -71,7 +86,15 @@ fn the_stored_types_match_the_format_version() {
         ("shard on its way", layout::<Shard>()),
     ];
     let raft = [("raft", layout::<raft::ready::Head>()), ("entry", layout::<raft::log::Entry>())];
-    let parts: Vec<_> = raft.into_iter().chain(kv).chain(controller).chain(groups).collect();
+    let real_servers = [
+        ("note", raft::layouts::note()),
+        ("command of ctrlerd", layout::<Request<ctrlerd::Command>>()),
+        ("group IDs of ctrlerd", layout::<BTreeMap<Gid, u64>>()),
+        ("group records of ctrlerd", layout::<ctrlerd::GroupRecords>()),
+        ("chunk of a shard", layout::<Chunk>()),
+        ("incomplete shards", layout::<ChunkedTransport>()),
+    ];
+    let parts = [&raft[..], &kv, &controller, &groups, &real_servers].concat();
     assert_matches_recording("format", FORMAT.into(), &parts);
 }
 
@@ -86,11 +109,15 @@ fn the_messages_match_the_protocol_version() {
         ("groups", ServerEnd::layout()),
         ("transfers", TransferEnd::layout()),
         ("status", StatusEnd::layout()),
-        ("registration", RegistrationEnd::layout()),
         ("registry", RegistryEnd::layout()),
         ("membership", MembershipEnd::layout()),
         // The leader sends its log entries to the followers.
         ("commands of a group", layout::<shardkv::Command>()),
+        ("commands of ctrlerd", layout::<Request<ctrlerd::Command>>()),
+        ("rejoining", raft::layouts::rejoin_service()),
+        ("chunks of a shard", ShardPieceEnd::layout()),
+        ("contents of a chunk", layout::<Chunk>()),
+        ("strangers", ClientEnd::<StrangerServiceRequest, StrangerServiceResponse>::layout()),
     ];
     assert_matches_recording("protocol", PROTOCOL, &parts);
 }
