@@ -20,6 +20,7 @@ mod order;
 mod procedures;
 mod redis_comparison;
 mod released_data;
+mod released_service;
 mod replaced_disks;
 mod slots;
 mod slow_network;

@@ -11,15 +11,23 @@ use labrpc::{End, tcp::Party};
 use shardkv::real_server::{AnyClerk, Directory};
 
 use crate::harness::{
-    Group, command_for_program, copy_directory, kvctl_output, random_loopback_host,
+    Group, Server, command_for_program, copy_directory, init, kvctl_output, random_loopback_host,
     wait_for_advice, wait_until, wait_until_healthy,
 };
 
 /// The first release, which did not support INCR.
 const FIRST_RELEASE: &str = "d9b76f1";
+/// The release whose cluster of Lab 4 was killed during a chunked transfer.
+const RELEASE_WITH_TRANSFER: &str = "4f94beab";
 /// The releases that have archives of Labs 3 and 4, each with the data format that it writes.
-const RELEASES: [(&str, u8); 5] =
-    [(FIRST_RELEASE, 1), ("c895a2b", 1), ("1494174", 2), ("8f2d8de3", 3), ("c17eba5b", 4)];
+const RELEASES: [(&str, u8); 6] = [
+    (FIRST_RELEASE, 1),
+    ("c895a2b", 1),
+    ("1494174", 2),
+    ("8f2d8de3", 3),
+    ("c17eba5b", 4),
+    (RELEASE_WITH_TRANSFER, 4),
+];
 
 #[test]
 fn every_earlier_data_format_has_an_archive() {
@@ -37,6 +45,10 @@ fn unpack_archive(
     let folder = stored_data::unpack(&format!("{release}-{name}"));
     let servers = folder.path().join(name).to_string_lossy().into_owned();
     (folder, move |group| [0, 1, 2].map(|id| format!("{servers}/{group}-{id}")))
+}
+
+fn new_runtime() -> tokio::runtime::Runtime {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime")
 }
 
 /// Returns the keys and values that a release's archives contain.
@@ -58,8 +70,7 @@ fn expected_key_values(release: &str) -> BTreeMap<String, String> {
 
 /// Reads every key of a release's archive through a clerk, and checks its value.
 fn assert_all_keys_readable(release: &str, make_clerk: impl FnOnce(&Party) -> AnyClerk) {
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let runtime = new_runtime();
     runtime.block_on(async {
         let mut clerk = make_clerk(&Party::new("lab", "reader").expect("the names are valid"));
         for (key, value) in expected_key_values(release) {
@@ -87,7 +98,7 @@ fn data_of_lab_3_opens_without_loss() {
 /// Reads every key and the configuration from the data directories of servers that were killed.
 #[test]
 fn data_of_lab_4_opens_without_loss() {
-    for (release, _) in RELEASES {
+    for (release, _) in RELEASES.into_iter().filter(|(it, _)| *it != RELEASE_WITH_TRANSFER) {
         let config = check_lab_4_archive(release);
         if [FIRST_RELEASE, "1494174"].contains(&release) {
             assert!(config.starts_with("configuration 7\n"), "{release}: {config}");
@@ -99,14 +110,39 @@ fn data_of_lab_4_opens_without_loss() {
     }
 }
 
+/// Group 2 has the first chunk of a shard in its snapshots, and must fetch the rest from group 1.
+#[test]
+fn a_chunked_transfer_is_finished_after_an_upgrade() {
+    let (_folder, folders) = unpack_archive(RELEASE_WITH_TRANSFER, "lab-4");
+    let groups = start_lab_4(folders);
+    let controller = groups[0].addresses();
+    assert_lab_4_is_whole(RELEASE_WITH_TRANSFER, &controller);
+    let kvctl =
+        |command: &[&str]| kvctl_output(&[&["--controller", &controller], command].concat());
+    for number in 0..32 {
+        let value = kvctl(&["get", &format!("{{large}}{number}")]);
+        assert!(value == (number % 10).to_string().repeat(100_000), "large key {number} differs");
+    }
+    let config = kvctl(&["query"]);
+    assert!(config.starts_with("configuration 4\n"), "{config}");
+    test_support::assert_contains_all(&config, &["group 2  shards 5 6 7 8 9  "]);
+
+    // Only the records in the controller's snapshots contain this address of group 2.
+    let runtime = new_runtime();
+    let party = Party::new("lab", "test").expect("the names are valid");
+    let leader = format!("{}:{}", groups[0].host, 7200 + groups[0].wait_for_leader());
+    let registry = RegistryServiceClient::from(party.end(&leader).client());
+    let view = runtime.block_on(registry.view(tarpc::context::current())).expect("an answer");
+    assert_eq!(view.addresses.current("127.48.4.1:7220"), format!("{}:7220", groups[2].host));
+}
+
 /// Starts the controller and both groups of an archive. The groups' addresses are changed before
 /// the groups start, so that they never call the ports of `make cluster`.
 fn start_lab_4(folders: impl Fn(&str) -> [String; 3]) -> [Group; 3] {
     let host = random_loopback_host();
     let controller = Group::start_on_folders("ctrlerd", &host, 7200, &[], folders("controller"));
     let (addresses, first_port) = (controller.addresses(), |gid: u16| 7200 + 10 * gid);
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let runtime = new_runtime();
     let party = Party::new("lab", "test").expect("the names are valid");
     for gid in [1, 2] {
         let new = [0, 1, 2].map(|id| format!("{host}:{}", first_port(gid) + id));
@@ -217,4 +253,18 @@ fn the_server_accepts_the_configuration_file_of_an_earlier_release() {
         "{message}"
     );
     assert!(fs::exists(file).expect("the path is accessible"));
+}
+
+/// Flags replace the file's addresses and its directory, so it supplies the ID and the cluster.
+#[test]
+fn a_server_runs_with_the_configuration_file_of_4f94beab() {
+    let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
+    let mut command = command_for_program("kvserver");
+    command.arg("--config").arg(stored_data::path("4f94beab-kvserver.toml"));
+    for (flag, port) in [("peers", 7000), ("listen", 7000), ("redis", 8000), ("metrics", 9000)] {
+        command.arg(format!("--{flag}={host}:{port}"));
+    }
+    let mut server = Server::start(command.arg("--data").arg(folder.path()));
+    server.wait_for_log("kv-0 listens");
+    init(&["--cluster", "example", "--servers", &format!("{host}:7000")]);
 }
