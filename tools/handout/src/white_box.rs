@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use course::lab_of_crate;
 use xtask::copy::without_white_box_tests;
 
-use crate::{Error, Files, Lab, features, real_servers};
+use crate::{Error, Files, Lab, features};
 
 /// The feature that enables a suite's white-box tests, and the feature that enables its Redis
 /// clients for the real servers.
@@ -50,7 +50,6 @@ pub fn guided_handout_source_files(workspace: &Files, lab: Lab) -> Result<Vec<Pa
     files.retain(|path, _| {
         path.starts_with(folder.join("src")) || *path == folder.join("Cargo.toml")
     });
-    real_servers::remove(&mut files)?;
     features::remove_feature_gated_code(&mut files, folder, &[features::TEST_PSEUDO_FEATURE])?;
     Ok(files.into_keys().filter(|path| path.starts_with(folder.join("src"))).collect())
 }

@@ -13,7 +13,7 @@ use server_process::registration::{Application, ControllerView, RegistryService}
 use shardctrler::{Gid, NEWEST};
 use tarpc::{context::Context, server::Serve};
 
-use crate::registry::{Command, ControllerWithGroupIds};
+use crate::{registry::ControllerWithGroupIds, stored::Command};
 
 /// Returns the services for clerks, groups and `kvctl`.
 pub(crate) fn all(server: &DurableServer<ControllerWithGroupIds>) -> labrpc::Server {
