@@ -1,12 +1,11 @@
 //! The single steps of an [`Rsm`], for a program that has its own apply loop. Such a program takes
-//! and restores its snapshots itself. The labs do not call these methods.
+//! and restores its snapshots itself. The lab provides this file.
 
 use raft::{ApplyMsg, Persister, Raft};
 
 use crate::{NotLeader, Rsm, StateMachine, replica::Replica, rsm::StartedCommand};
 
 impl<S: StateMachine> Rsm<S> {
-    // lab: 3A, helper
     /// Starts a server on a running Raft. The task that `applier` returns reads the apply channel.
     /// It ends when the server is killed, and kills the server if it panics.
     pub fn with_applier<F>(raft: Raft, machine: S, applier: impl FnOnce(Self) -> F) -> Self
@@ -17,7 +16,6 @@ impl<S: StateMachine> Rsm<S> {
         Rsm::spawn_tasks(raft, replica, applier)
     }
 
-    // lab: 3A, helper
     /// Like [`Rsm::submit`], but returns as soon as the command is in this server's log.
     ///
     /// # Errors
@@ -26,13 +24,11 @@ impl<S: StateMachine> Rsm<S> {
         self.shared.start(command)
     }
 
-    // lab: 3A, helper
     /// Applies one message from the apply channel, and answers the callers that wait for it.
     pub fn apply_message(&self, message: ApplyMsg) {
         self.shared.apply_message(message);
     }
 
-    // lab: 3A, helper
     /// Like [`Rsm::inspect`], but `change` may modify the state. Only this server sees the change.
     pub fn inspect_mut<T>(&self, change: impl FnOnce(&mut S) -> T) -> T {
         change(&mut self.shared.lock_replica().machine)

@@ -153,8 +153,7 @@ mod tests {
         let student_files = super::super::student_files::StudentFileRules::load();
         let pristine = super::super::scratch::read_original_files(&root).expect("it can be read");
         let is_students = |path: &Path| student_files.may_be_student_work(Lab::RAFT, path);
-        let mut files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();
-        handout::remove_real_servers(&mut files, Path::new("raft")).expect("valid Rust");
+        let files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();
         assert!(files.len() > 10);
         assert_eq!(find_global_state(&files, &Files::new()), None);
     }

@@ -40,16 +40,14 @@ pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
 }
 
 /// Returns the source files that every solution from a guided handout of `lab` has. These are the
-/// files in the reference's `src`, except for unit tests and the real servers.
+/// files in the reference's `src`, except for unit tests.
 ///
 /// # Errors
 /// Fails if one of the lab's files in `workspace` is invalid.
 pub fn guided_handout_source_files(workspace: &Files, lab: Lab) -> Result<Vec<PathBuf>, Error> {
     let folder = Path::new(lab.folder());
     let mut files = workspace.clone();
-    files.retain(|path, _| {
-        path.starts_with(folder.join("src")) || *path == folder.join("Cargo.toml")
-    });
+    files.retain(|path, _| path.starts_with(folder.join("src")));
     features::remove_feature_gated_code(&mut files, folder, &[features::TEST_PSEUDO_FEATURE])?;
-    Ok(files.into_keys().filter(|path| path.starts_with(folder.join("src"))).collect())
+    Ok(files.into_keys().collect())
 }

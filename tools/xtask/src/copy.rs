@@ -242,10 +242,7 @@ impl WorkspaceCopy {
         let replaced_labs = self.replaced.iter().copied().filter_map(course::lab_of_crate);
         let mut white_box_suites =
             replaced_labs.flat_map(|lab| lab.known_to).copied().filter_map(course::lab_of_crate);
-        let manifest = if self.replaced.iter().any(|name| is_in(reference_solution_folder(name))) {
-            let reference = fs::read_to_string(self.root.join(name)).unwrap_or_default();
-            with_features_of(&reference, manifest)
-        } else if white_box_suites.any(|lab| is_in(lab.suite_folder)) {
+        let manifest = if white_box_suites.any(|lab| is_in(lab.suite_folder)) {
             without_white_box_tests(manifest)
         } else {
             manifest.to_owned()
@@ -329,50 +326,9 @@ fn without_version_requirements(manifest: &str) -> String {
     manifest.lines().map(adapt).collect()
 }
 
-/// Adds the reference's features to `manifest` as empty ones where they are missing. Cargo builds
-/// nothing if a crate lacks a feature that another crate could ask for.
-fn with_features_of(reference: &str, manifest: &str) -> String {
-    let present = feature_names(manifest);
-    let missing = feature_names(reference).into_iter().filter(|name| !present.contains(name));
-    let added: String = missing.map(|name| format!("{name} = []\n")).collect();
-    if added.is_empty() {
-        return manifest.to_owned();
-    }
-    if !manifest.lines().any(is_features_header) {
-        return format!("{manifest}\n[features]\n{added}");
-    }
-    let extend =
-        |line| format!("{line}\n{}", if is_features_header(line) { &added[..] } else { "" });
-    manifest.lines().map(extend).collect()
-}
-
-fn is_features_header(line: &str) -> bool {
-    line.trim_start().starts_with("[features]")
-}
-
-fn feature_names(manifest: &str) -> Vec<&str> {
-    let table =
-        manifest.lines().skip_while(|line| !is_features_header(line)).skip(1).map(str::trim);
-    let entries =
-        table.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with('#'));
-    entries.filter_map(|line| Some(line.split_once('=')?.0.trim())).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn missing_features_are_added_whatever_the_line_endings() {
-        let reference = "[features]\n# a = b\ndisk = []\nfaults = [\"disk\"]\n[lib]\nx = 1\n";
-        let expected = "[features]\nfaults = []\ndisk = [\"mine\"]\n";
-        assert_eq!(with_features_of(reference, "[features]\ndisk = [\"mine\"]\n"), expected);
-        assert_eq!(with_features_of(reference, "[features]\r\ndisk = [\"mine\"]\r\n"), expected);
-        assert_eq!(
-            with_features_of(reference, "[package]"),
-            "[package]\n[features]\ndisk = []\nfaults = []\n"
-        );
-    }
 
     #[test]
     fn version_requirements_are_removed_only_from_path_dependencies() {

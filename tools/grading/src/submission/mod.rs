@@ -10,7 +10,6 @@ mod dependencies;
 mod letter_case;
 mod locate;
 mod protected;
-mod real_servers;
 mod replaced;
 mod walk;
 
@@ -190,7 +189,7 @@ impl Submission {
         self.replaced_labs = self.find_replaced_labs(&labs, student_files, pristine);
         let mut crates = Vec::new();
         for &lab in &labs {
-            let mut submitted = without_real_servers(&self.files, lab);
+            let mut submitted = built_sources(&self.files, lab);
             for path in [Path::new(lab.folder()).join("Cargo.toml"), "Cargo.toml".into()] {
                 let manifest = file_in(&self.root, &self.submitted_path(&path), MANIFEST_BYTES_MAX);
                 submitted.extend(manifest.map(|manifest| (path, manifest)));
@@ -350,15 +349,13 @@ fn with_unix_encoding(bytes: Vec<u8>) -> Vec<u8> {
     text.map_or(bytes, String::into_bytes)
 }
 
-/// Returns the files of `lab` without the code that runs its servers on a real network and disk.
-/// Handouts omit that code, and grading does not build it.
-fn without_real_servers(files: &Files, lab: Lab) -> Files {
+/// Returns the source files of `lab`, without any programs that grading does not build.
+fn built_sources(files: &Files, lab: Lab) -> Files {
     let (folder, programs) = (source_folder(lab), source_folder(lab).join("bin"));
     let is_built =
         |path: &Path| !path.starts_with(&programs) || !lab.course_table_entry().programs.is_empty();
     let mut files = files.clone();
     files.retain(|path, _| path.starts_with(&folder) && is_built(path));
-    real_servers::remove(&mut files, &folder);
     files
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use handout::{Handout, HandoutScope, Lab};
 use itertools::Itertools;
 
-use super::{Files, ReplacedLab, Submission, labs_present_in, walk, without_real_servers};
+use super::{Files, ReplacedLab, Submission, labs_present_in, walk};
 use crate::student_files::StudentFileRules;
 
 /// The maximum number of files that are named individually.
@@ -130,11 +130,7 @@ impl Submission {
         let is_ours = |&lab: &Lab| {
             let mut ours = pristine.clone();
             ours.retain(|path, _| rules.may_be_student_work(lab, path));
-            let has_all =
-                |ours: &Files| ours.iter().all(|(path, ours)| self.has_file_with_text(path, ours));
-            // A handout contains our solution without the code for real networks and disks, so that
-            // version also counts as unchanged.
-            has_all(&ours) || has_all(&without_real_servers(&ours, lab))
+            ours.iter().all(|(path, ours)| self.has_file_with_text(path, ours))
         };
         others.unique_by(|lab| lab.folder()).filter(|lab| !is_ours(lab)).collect()
     }

@@ -74,8 +74,6 @@ fn only_sources_are_graded_and_ignored_files_are_reported() {
     assert_eq!(found.notes.len(), 4, "{notes}");
 }
 
-/// The reference solutions use optional crates for real networks and disks. That code is not built
-/// for grading, so it causes no refusal and no note.
 #[test]
 fn the_reference_solutions_are_accepted_without_notes() {
     let workspace = handout::find_workspace_root().expect("the tests run in the workspace");

@@ -8,7 +8,7 @@
 use std::{fs, path::Path, process::Command};
 
 use run_protocol::course::{Edition, MY_TESTS_FOLDER, MY_TESTS_SUITE};
-use staff::handout::{Files, HandoutScope, HandoutStyle, Lab, remove_real_servers};
+use staff::handout::{Files, HandoutScope, HandoutStyle, Lab};
 use tempfile::TempDir;
 use test_support::output_to_string;
 use xtask::copy::{Replacement, WorkspaceCopy};
@@ -104,8 +104,13 @@ fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
         HandoutStyle::Guided => release.join(lab.folder()),
         HandoutStyle::Blank => release.join(BLANK_FOLDER).join(lab.solution_crate_name()),
     });
-    files.retain(|path, _| path.starts_with("src"));
-    remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
+    // The release's handouts had no real servers. Their other code is behind features that are off.
+    let has_programs = !lab.course_table_entry().programs.is_empty();
+    files.retain(|path, _| {
+        path.starts_with("src")
+            && !path.starts_with("src/real_server")
+            && (has_programs || !path.starts_with("src/bin"))
+    });
     files
 }
 

@@ -20,6 +20,7 @@ mod crates;
 mod facts;
 mod figures;
 mod links;
+mod layers;
 mod manifests;
 mod names;
 mod pages;

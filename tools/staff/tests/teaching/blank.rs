@@ -163,9 +163,6 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
         for folder in folders.into_iter().filter(|folder| !solved.contains(folder)) {
             read_sources(&root, &Path::new(folder).join("src"), &mut ours);
         }
-        // The real servers are not part of any lab.
-        ours.retain(|(path, _)| !path.contains("/real_server"));
-        ours.retain(|(path, _)| path.starts_with("mapreduce") || !path.contains("/bin/"));
         ours.retain(|(path, _)| !PROVIDED_PATHS.iter().any(|provided| path.contains(provided)));
         let ours: Vec<(String, Rc<[u32]>)> =
             ours.into_iter().map(|(path, text)| (path, tokens.tokenize(&text))).collect();

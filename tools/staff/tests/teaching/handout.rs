@@ -396,30 +396,11 @@ fn the_framework_has_the_sources_of_the_reference() {
     }
 }
 
-/// The real servers are removed by their feature gates. This test looks for their usual paths
-/// instead, so that it notices a gate that the generator does not understand. The framework keeps
-/// its part of them, turned off.
 #[test]
-fn the_real_servers_are_omitted() {
-    let gate = Regex::new(r#"cfg.*feature = "(disk|faults|programs|read-index|servers?|tcp)""#);
-    let gate = gate.expect("a valid expression");
-    // Most files are the same in all handouts.
-    let mut searched = BTreeSet::new();
+fn the_programs_for_real_machines_are_omitted() {
     for (part, _, handout) in all_handouts() {
-        let is_new = |file: &(&'static Path, &'static [u8])| {
-            is_rust(file.0) && !is_source_of_reusable_crate(file.0) && searched.insert(*file)
-        };
-        for (path, bytes) in handout.files().filter(is_new) {
-            let text = String::from_utf8_lossy(bytes);
-            let name = path.to_string_lossy();
-            let is_server =
-                ["/real_server/", "/real_server.rs"].iter().any(|folder| name.contains(folder))
-                    || name.contains("src/bin/")
-                        && (name.starts_with("kvraft") || name.starts_with("shard"));
-            assert!(!is_server, "{part}: {name} is handed out");
-            let mut code = text.lines().filter(|line| line.contains("cfg") && is_code(line));
-            assert_eq!(code.find(|line| gate.is_match(line)), None, "{part}: {name}");
-        }
+        let real = handout.files().map(|(path, _)| path).find(|path| path.starts_with("real"));
+        assert_eq!(real, None, "{part}");
     }
 }
 
