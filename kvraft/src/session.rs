@@ -252,8 +252,7 @@ mod tests {
         let mut kv = ExactlyOnce::new(Kv::default());
         kv.apply(append_request(1, 1, "a"));
         let mut snapshot = Vec::new();
-        // Take the snapshot from a copy, as a real server does.
-        kv.copy().expect("the map can be copied").snapshot(&mut snapshot);
+        kv.snapshot(&mut snapshot);
         let mut restored = ExactlyOnce::new(Kv::default());
         let mut decoder = Decoder::new(&snapshot);
         restored.restore(&mut decoder).expect("its own snapshot");

@@ -77,24 +77,11 @@ fn an_arrived_shard_is_served_without_waiting_for_the_others() {
 fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
     let (mut a, mut b) = two_groups();
     a.apply(append_command(1, 1, KEY, "x"));
-    let bytes = a.bytes();
     reconfigure([&mut a, &mut b], 2, GID_B);
     pull_and_install_shard(&mut b, &a, transfer_id(2));
     assert!(pull_reply(&a, transfer_id(2)).is_some());
-    assert!(
-        a.bytes() == bytes && bytes > Some(0),
-        "a departing shard must count towards the source's size until it is deleted"
-    );
     a.apply(Command::Delete(transfer_id(2)));
     assert!(pull_reply(&a, transfer_id(2)).is_none());
-    assert_eq!(a.bytes(), Some(0));
-}
-
-/// A real server uses `StateMachine::call` to recognise a retry, so that it does not add the
-/// command to the log twice.
-#[test]
-fn a_client_command_exposes_its_client_and_serial_number() {
-    assert_eq!(ShardKv::call(&append_command(7, 2, KEY, "x")), Some((7, 2)));
 }
 
 #[test]

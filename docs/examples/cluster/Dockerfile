@@ -2,9 +2,7 @@
 FROM rust:1.95.0-slim AS build
 COPY . /labs
 WORKDIR /labs
-RUN cargo build --locked --release --workspace --features shardkv/programs,kvraft/read-index \
-    --bin kvserver --bin ctrlerd --bin shardserver --bin kvctl
+RUN cargo install --locked --path real/kv-cluster --root /programs
 
 FROM debian:stable-slim
-COPY --from=build /labs/target/release/kvserver /labs/target/release/ctrlerd \
-    /labs/target/release/shardserver /labs/target/release/kvctl /usr/local/bin/
+COPY --from=build /programs/bin/ /usr/local/bin/

@@ -130,3 +130,38 @@ impl DurableMachine for GroupMachine {
         Shard::call(request)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use kvraft::session::Request;
+    use shardctrler::Config;
+
+    use super::*;
+
+    fn reconfigure(group: &mut GroupMachine, num: u64, gid: Gid) {
+        let groups = [1, 2].map(|gid| (gid, vec![gid.to_string()])).into();
+        group.apply(Command::Reconfigure(Config { num, shards: [gid; 10], groups }));
+    }
+
+    fn put() -> Command {
+        let command = crate::Command::Put { key: "k".into(), value: "v".into() };
+        Command::Client(Request { client: 7, serial: 2, command })
+    }
+
+    #[test]
+    fn a_departing_shard_counts_towards_the_size_until_it_is_deleted() {
+        let mut group = GroupMachine::new(1);
+        reconfigure(&mut group, 1, 1);
+        group.apply(put());
+        let bytes = group.bytes();
+        reconfigure(&mut group, 2, 2);
+        assert!(group.bytes() == bytes && bytes > Some(0));
+        group.apply(Command::Delete(HandOver { shard: key2shard("k"), num: 2 }));
+        assert_eq!(group.bytes(), Some(0));
+    }
+
+    #[test]
+    fn a_retry_of_a_client_command_can_be_recognised() {
+        assert_eq!(GroupMachine::call(&put()), Some((7, 2)));
+    }
+}

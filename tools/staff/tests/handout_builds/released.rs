@@ -2,8 +2,8 @@
 //! release show still works.
 //!
 //! The sources come from the git history. The release's reference solution stands for a finished
-//! guided handout, and its empty implementation for a blank one. Each submission has all labs of an
-//! edition, and is combined with today's workspace by the grader's own code.
+//! guided handout, and its empty implementation for a blank one. Each submission is
+//! combined with today's workspace by the grader's own code.
 
 use std::{fs, path::Path, process::Command};
 
@@ -19,9 +19,8 @@ use crate::workspace::Workspace;
 const LAST_RELEASE: &str = "4f94beab";
 
 /// The example programs that the release's pages show or link to.
-const EXAMPLES: [&str; 6] = [
+const EXAMPLES: [&str; 5] = [
     "kvraft/examples",
-    "kvraft/src/bin",
     "labrpc/examples",
     "raft/examples",
     "tests/framework/linearizability/examples",
@@ -38,10 +37,17 @@ const REPLACED_FILE: &str = "mapreduce/src/real_jobs/contents.rs";
 pub(super) fn check_last_release(workspace: &Workspace) {
     let release = unpack_last_release(&workspace.reference);
     check_examples(workspace, release.path());
-    check_solutions(workspace, release.path(), Edition::Spring2022, HandoutStyle::Guided);
-    check_solutions(workspace, release.path(), Edition::Spring2022, HandoutStyle::Blank);
-    // Spring 2026 has no guided handouts of its own labs.
-    check_solutions(workspace, release.path(), Edition::Spring2026, HandoutStyle::Blank);
+    // A guided handout has one lab, which runs on today's solutions of the earlier ones. Spring 2026
+    // has no guided handouts of its own labs.
+    for labs in
+        [&[Lab::MAPREDUCE, Lab::RAFT][..], &[Lab::KVRAFT], &[Lab::SHARDCTRLER], &[Lab::SHARDKV]]
+    {
+        check_solutions(workspace, release.path(), labs, HandoutStyle::Guided);
+    }
+    for edition in Edition::ALL {
+        let labs: Vec<Lab> = Lab::of_edition(edition).collect();
+        check_solutions(workspace, release.path(), &labs, HandoutStyle::Blank);
+    }
     let raft = Replacement { name: "raft", folder: release.path().join(BLANK_FOLDER).join("raft") };
     synchronize(workspace, &copy_of_reference(workspace, &[raft]));
     let arguments = ["check", "--workspace", "--bin", Lab::RAFT.suite_crate_name()];
@@ -56,22 +62,23 @@ fn check_examples(workspace: &Workspace, release: &Path) {
         files.extend(sources.map(|(name, bytes)| (Path::new(folder).join(name), bytes)));
     }
     synchronize(workspace, &files);
-    let targets = ["--examples", "--bin=kvserver", "--bin", MY_TESTS_SUITE];
-    let arguments = [&["check", "--workspace", "--features=kvraft/programs"], &targets[..]];
-    assert_compiles(workspace, "an example", &arguments.concat());
+    let arguments = ["check", "--workspace", "--examples", "--bin", MY_TESTS_SUITE];
+    assert_compiles(workspace, "an example", &arguments);
 }
 
-/// Type-checks the programs that grading would build for a solution of all labs of `edition`.
-fn check_solutions(workspace: &Workspace, release: &Path, edition: Edition, style: HandoutStyle) {
-    let name = format!("the {style:?} solution of {}", edition.year());
-    let labs: Vec<Lab> = Lab::of_edition(edition).collect();
+/// Type-checks the programs that grading would build for a solution of these labs.
+fn check_solutions(workspace: &Workspace, release: &Path, labs: &[Lab], style: HandoutStyle) {
+    let name = format!("the {style:?} solution of Lab {}", labs[labs.len() - 1]);
     let submission = tempfile::tempdir().expect("a temporary folder can be made");
     let mut mirror = xtask::files::FolderSynchronizer::new(submission.path());
-    for &lab in &labs {
+    for &lab in labs {
         for (path, mut bytes) in solution_files(release, lab, style) {
             let path = Path::new(lab.folder()).join(path);
             if path == Path::new(REPLACED_FILE) {
                 bytes = fs::read(workspace.reference.join(&path)).expect("we have this file");
+            }
+            if path == Path::new("shardkv/src/machine.rs") && style == HandoutStyle::Guided {
+                bytes = without_methods_for_real_servers(&output_to_string(&bytes)).into();
             }
             mirror.write(&path, &bytes).expect("a file can be written");
         }
@@ -79,15 +86,10 @@ fn check_solutions(workspace: &Workspace, release: &Path, edition: Edition, styl
     let prepared = grading::prepare(submission.path(), &workspace.reference);
     let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
     assert_eq!(prepared.notes, [""; 0], "{name}");
-    for lab in &labs {
-        let (row, path) = (lab.course_table_entry(), Path::new(lab.folder()).join("src/lib.rs"));
+    for lab in labs {
+        let path = Path::new(lab.folder()).join("src/lib.rs");
         let submitted = fs::read(submission.path().join(&path)).expect("the crate is a library");
         assert!(prepared.files[&path] == submitted, "{lab} is not taken from {name}");
-        if !row.known_to.is_empty() {
-            let manifest = &prepared.files[&Path::new(row.suite_folder).join("Cargo.toml")];
-            let is_on = output_to_string(manifest).contains(r#"default = ["inside"]"#);
-            assert_eq!(is_on, style == HandoutStyle::Guided, "{name}: white-box tests of {lab}");
-        }
     }
     synchronize(workspace, &prepared.files);
     let mut programs =
@@ -96,6 +98,13 @@ fn check_solutions(workspace: &Workspace, release: &Path, edition: Edition, styl
     let mut arguments = runner::build::cargo_build_arguments(&programs);
     arguments[0] = "check";
     assert_compiles(workspace, &name, &arguments);
+}
+
+/// Performs the changelog's step for a guided Lab 4B, which deletes the last methods of a file.
+fn without_methods_for_real_servers(source: &str) -> String {
+    let (kept, _) =
+        source.split_once("    /// Returns a copy of the state").expect("it has `copy`");
+    format!("{kept}}}\n")
 }
 
 /// Returns the sources that a student of the release would submit, relative to the lab's folder.

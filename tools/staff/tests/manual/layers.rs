@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, fs, path::Path};
 
 use staff::handout::Lab;
-use test_support::workspace;
 use toml_edit::DocumentMut;
 use xtask::files::list_files_to_copy;
 
+use super::pages::{read, workspace};
+
 fn read_toml(path: impl AsRef<Path>) -> DocumentMut {
-    let text = fs::read_to_string(workspace().join(path)).expect("it can be read");
-    text.parse().expect("it is valid")
+    read(path).parse().expect("it is valid")
 }
 
 /// Returns the versions of each package in a lock file.

@@ -11,6 +11,7 @@
 //! | `chapters` | is each chapter complete, and does it quote the sources exactly? |
 //! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
 //! | `crates`, `manifests`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |
+//! | `layers` | are the labs free of the programs for real machines? |
 //! | `figures` | are the README's figures the measured ones? |
 
 mod chapters;
@@ -19,8 +20,8 @@ mod commands;
 mod crates;
 mod facts;
 mod figures;
-mod links;
 mod layers;
+mod links;
 mod manifests;
 mod names;
 mod pages;
