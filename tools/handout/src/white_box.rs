@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use course::lab_of_crate;
 use xtask::copy::without_white_box_tests;
 
-use crate::{Error, Files, Lab, features, real_servers};
+use crate::{Error, Files, Lab, features};
 
 /// The feature that enables a suite's white-box tests, and the feature that enables its Redis
 /// clients for the real servers.
@@ -40,17 +40,14 @@ pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
 }
 
 /// Returns the source files that every solution from a guided handout of `lab` has. These are the
-/// files in the reference's `src`, except for unit tests and the real servers.
+/// files in the reference's `src`, except for unit tests.
 ///
 /// # Errors
 /// Fails if one of the lab's files in `workspace` is invalid.
 pub fn guided_handout_source_files(workspace: &Files, lab: Lab) -> Result<Vec<PathBuf>, Error> {
     let folder = Path::new(lab.folder());
     let mut files = workspace.clone();
-    files.retain(|path, _| {
-        path.starts_with(folder.join("src")) || *path == folder.join("Cargo.toml")
-    });
-    real_servers::remove(&mut files)?;
+    files.retain(|path, _| path.starts_with(folder.join("src")));
     features::remove_feature_gated_code(&mut files, folder, &[features::TEST_PSEUDO_FEATURE])?;
-    Ok(files.into_keys().filter(|path| path.starts_with(folder.join("src"))).collect())
+    Ok(files.into_keys().collect())
 }

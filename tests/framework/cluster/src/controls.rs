@@ -34,8 +34,6 @@ impl ServerControls {
         kill: impl Fn() + Send + Sync + 'static,
     ) -> ServerControls {
         let (asked, looked_at, elected) = (raft.clone(), raft.clone(), raft.clone());
-        #[cfg(feature = "disk")]
-        let services = services.with(raft.piece_service()).with(raft.rejoin_service());
         ServerControls {
             kill: Box::new(kill),
             services,

@@ -10,7 +10,8 @@
 //! | `rules` | are the bold sentences of each milestone's section exactly its rules? |
 //! | `chapters` | is each chapter complete, and does it quote the sources exactly? |
 //! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
-//! | `crates`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |
+//! | `crates`, `manifests`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |
+//! | `layers` | are the labs free of the programs for real machines? |
 //! | `figures` | are the README's figures the measured ones? |
 
 mod chapters;
@@ -19,7 +20,9 @@ mod commands;
 mod crates;
 mod facts;
 mod figures;
+mod layers;
 mod links;
+mod manifests;
 mod names;
 mod pages;
 mod portability;

@@ -1,0 +1,181 @@
+//! What a server records about its group, next to Raft's state, and how records are compared.
+
+use labgob::{DecodeError, Tag};
+use serde::{Deserialize, Serialize};
+
+use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
+
+/// The tag of a stored [`Record`].
+const RECORD_TAG: Tag = Tag::new("raft::Record 4");
+/// The tag of the note file in data format 3, which contains a [`Membership`] and an [`Identity`].
+const FORMAT_3_NOTE_TAG: Tag = Tag::new("raft::Record");
+/// The tag of the note file in data format 2, which contains a [`Membership`] and a number for each
+/// server.
+const FORMAT_2_NOTE_TAG: Tag = Tag::new("raft::Memory");
+
+/// A random number that identifies a group. It is chosen when the group first forms.
+pub(super) type GroupId = u64;
+
+/// Whether a server is a full member of its group, and if not, why. This is stored, so the order of
+/// the variants must not change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Membership {
+    /// The directory is empty, and the server does not know yet whether its group is new.
+    Empty,
+    /// The directory is empty because the group is new.
+    Founder,
+    /// The server may have forgotten a vote or an entry.
+    Recovering,
+    /// The server is a full member. Nothing indicates that its directory has lost data.
+    Member,
+}
+
+impl Membership {
+    /// Returns whether the server knows that its group has been founded, which means that the group
+    /// has formed for the first time.
+    pub(super) fn knows_group_has_formed(self) -> bool {
+        matches!(self, Membership::Recovering | Membership::Member)
+    }
+
+    /// Returns whether the server may have lost a vote or an entry that it had saved. This includes
+    /// a server with an empty directory that does not know yet whether its group is new.
+    pub(super) fn may_have_lost_data(self) -> bool {
+        matches!(self, Membership::Empty | Membership::Recovering)
+    }
+}
+
+/// Which group a server belongs to. Its members are the servers with ids `0..servers`. Their
+/// addresses are not part of it, because a server may move to another machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Identity {
+    /// The group's id, or `None` until the server has learned it.
+    pub(super) group: Option<GroupId>,
+    pub(super) servers: usize,
+}
+
+impl Identity {
+    /// Fails if so many peers belong to other groups that the remaining servers are not a majority.
+    /// `foreign` contains the identities of those peers.
+    pub(super) fn check_foreign_peers(&self, foreign: &[Identity]) -> Result<(), Mismatch> {
+        let Some(other) = foreign.first().filter(|_| 2 * foreign.len() >= self.servers) else {
+            return Ok(());
+        };
+        Err(match (self.group, other.group) {
+            (Some(own), Some(peers)) if own != peers => Mismatch::Group { own, peers },
+            _ => Mismatch::PeersSize { listed: self.servers, peers: other.servers },
+        })
+    }
+}
+
+/// Why a server's directory or list of peers is refused.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Mismatch {
+    /// The directory and the peers belong to different groups.
+    #[error(
+        "this directory belongs to the group with id {own:016x}, but the listed peers belong to the group \
+         with id {peers:016x}. Check the directory and the list of peers"
+    )]
+    Group {
+        /// The group id that is recorded in the directory.
+        own: u64,
+        /// The group id that the peers report.
+        peers: u64,
+    },
+    /// The group size in the directory differs from the length of the list of peers.
+    #[error(
+        "this directory belongs to a group of {recorded} servers, but the list of peers has {listed} addresses. \
+         Servers cannot be added to a group or removed from it"
+    )]
+    DirectorySize {
+        /// The length of the list of peers.
+        listed: usize,
+        /// The group size that is recorded in the directory.
+        recorded: usize,
+    },
+    /// The group size that the peers report differs from the length of the list of peers.
+    #[error(
+        "the listed peers belong to a group of {peers} servers, but the list has {listed} addresses. \
+         Servers cannot be added to a group or removed from it"
+    )]
+    PeersSize {
+        /// The length of the list of peers.
+        listed: usize,
+        /// The group size that the peers report.
+        peers: usize,
+    },
+}
+
+/// A server's membership state and its group. It is stored in the note, a small file next to the
+/// log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Record {
+    pub(super) membership: Membership,
+    pub(super) identity: Identity,
+    pub(super) directory: DirectoryId,
+}
+
+impl Record {
+    /// A record without a group id.
+    pub(super) fn new(membership: Membership, servers: usize) -> Record {
+        let identity = Identity { group: None, servers };
+        Record { membership, identity, directory: ORIGINAL_DIRECTORY }
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        RECORD_TAG.encode(self).expect("a record can be encoded")
+    }
+
+    /// Decodes a note of the current data format or of an earlier one.
+    pub(super) fn decode(note: &[u8]) -> Result<Record, DecodeError> {
+        if let Ok((membership, identity)) = FORMAT_3_NOTE_TAG.decode(note) {
+            return Ok(Record { membership, identity, directory: ORIGINAL_DIRECTORY });
+        }
+        match FORMAT_2_NOTE_TAG.decode::<(Membership, Vec<u64>)>(note) {
+            // In format 2, the founder of a new group has no group id and has never taken part in
+            // Raft, so it counts as empty.
+            Ok((Membership::Founder, servers)) => Ok(Record::new(Membership::Empty, servers.len())),
+            Ok((membership, servers)) => Ok(Record::new(membership, servers.len())),
+            Err(_) => RECORD_TAG.decode(note),
+        }
+    }
+
+    /// Fails if the record belongs to a founded group whose size is not `listed`.
+    pub(super) fn check_group_size(&self, listed: usize) -> Result<(), Mismatch> {
+        let recorded = self.identity.servers;
+        if recorded == listed || self.membership == Membership::Empty {
+            return Ok(());
+        }
+        Err(Mismatch::DirectorySize { listed, recorded })
+    }
+
+    /// Returns the group id, or `None` if the server's directory is empty and the server has only
+    /// proposed an id.
+    pub(super) fn saved_group_id(&self) -> Option<GroupId> {
+        self.identity.group.filter(|_| self.membership != Membership::Empty)
+    }
+
+    /// Returns the group id, or `None` if it can still change because the group is not founded.
+    pub(super) fn final_group_id(&self) -> Option<GroupId> {
+        self.identity.group.filter(|_| self.membership.knows_group_has_formed())
+    }
+
+    pub(super) fn with_group_id(self, id: GroupId) -> Record {
+        Record { identity: Identity { group: Some(id), ..self.identity }, ..self }
+    }
+
+    /// Returns this record, marked as that of a server that may have lost data.
+    pub(super) fn marked_as_recovering(self) -> Record {
+        let identity = Identity { group: self.saved_group_id(), ..self.identity };
+        Record { membership: Membership::Recovering, identity, ..self }
+    }
+
+    /// Returns true if the two records show that their servers belong to different groups. The
+    /// group id of a server that is still founding its group is ignored, because it can still
+    /// change.
+    pub(super) fn conflicts_with(&self, other: &Record) -> bool {
+        let ids = self.final_group_id().zip(other.final_group_id());
+        let ids_differ = ids.is_some_and(|(own, other)| own != other);
+        ids_differ || self.identity.servers != other.identity.servers
+    }
+}

@@ -1,0 +1,641 @@
+//! The recovery rule: when a server that has just started may take part in its group. Like Raft's
+//! core, this file has no clock and does no I/O.
+//!
+//! Raft assumes that a server never forgets a vote or an entry that it has acknowledged. A server
+//! may have forgotten some if its directory is empty, restored from a copy, or has a log that is
+//! too short, or if a leader has counted an entry that the server lacks. Such a server is
+//! *recovering*, and records that on its disk.
+//!
+//! # The rule
+//!
+//! 1. The server takes no part in Raft. It asks **all** other servers for their term and the end of
+//!    their log. When all have answered, it asks all of them a second time.
+//! 2. If the second round shows that a majority of the group is recovering or empty, the server
+//!    goes no further, unless the operator accepts the loss.
+//! 3. It moves to the highest term in the two rounds, and grants no vote in that term.
+//! 4. Its *floor* is the end of the most up-to-date log (§5.4.1) in the two rounds. If a leader of
+//!    the highest term has answered the second round, the floor is the end of that leader's log.
+//! 5. It now accepts entries, and votes only for candidates whose log reaches the floor. When its
+//!    own log reaches the floor, it has recovered and may stand for election.
+//!
+//! The rounds go on until then. Any two consecutive rounds give a valid floor, and the lowest one
+//! is used, so the server catches up with a busy group as well as with an idle one.
+//!
+//! # Why it is safe
+//!
+//! A *decision* is a won election or a commit. It is made by one server, D, which counts a
+//! majority. Raft's proof needs two things from each server in that majority: it does not vote or
+//! accept entries in conflict with that term, and it never votes for a log that lacks the committed
+//! entry. So take any decision, past or future, that counts a vote or an acknowledgement which the
+//! recovering server has forgotten. We show that one of the answers reports a term, or a log end,
+//! that is at least that of the decision.
+//!
+//! * If D decides after it has answered the first round, that answer reports it: D was already a
+//!   candidate in that term, or had that entry, when the forgotten reply was sent.
+//! * Otherwise the decision was made before the second round began, and a majority had it on disk
+//!   by then. By step 2, one server of that majority is not recovering when it answers. Either it
+//!   has never forgotten the decision or, by induction, it has recovered it. Its answer reports it.
+//!
+//! One round would not be enough: a leader sends entries before its own disk has them, so it can
+//! commit an entry after the others have answered, and lose it in a crash before it answers.
+//!
+//! Step 3 therefore rules out a second vote in a decided election, and entries from a leader that
+//! such an election has deposed. The floor is not before any of the committed entries. That also
+//! holds for a leader's log, which has the commits of earlier terms (Leader Completeness) and every
+//! entry that it has sent in its own. A log that reaches the floor contains these entries, by the
+//! argument of §5.4.3. So step 5 grants only votes that a server with perfect memory could grant.
+//!
+//! # Two processes with one id
+//!
+//! The proof assumes that the forgotten replies lie in the past. But the machine that a recovering
+//! server replaces may still be running, so three more rules shut that machine out:
+//!
+//! * A recovering server draws a random *directory id*, which it sends with all its messages.
+//! * A server acknowledges a Raft request only if the request has the directory id that the server
+//!   has found at its own address for the sender.
+//! * An answer counts for step 1 only if the answering server has found the new directory id.
+//!
+//! After its first answer, each server therefore neither calls the old machine nor acknowledges its
+//! requests. If the old machine is D, its majority had the decision on disk before the second
+//! round, which is the second case above. When the old machine learns of the new directory id, it
+//! marks itself as recovering, and waits for as long as its peers' addresses lead elsewhere.
+//!
+//! This assumes that the group has been founded, and that an address is not changed back to the old
+//! machine. Changing it back is like restoring a copy, so the operator must declare it as such.
+//!
+//! # A copied directory
+//!
+//! A directory notices that its files are copies, but not whether anything has happened since they
+//! were copied. Its server recovers like any other, and its peers count it as recovering, but it
+//! skips step 2. Otherwise a whole backup could never start. A peer that has never seen a term shows
+//! that this is not a whole backup, so step 2 then applies.
+//!
+//! Step 2 changes nothing. It only checks what the second case above assumes: that no majority has
+//! forgotten a decision. So the proof holds unchanged while at most half of the servers are copies
+//! or recovering. It also holds for the copies of one backup, taken while all servers were stopped,
+//! because they have forgotten nothing that was decided before the backup. From any other majority
+//! that includes copies, the group continues with the most complete surviving log.
+//!
+//! Until such a server has recovered, its disk keeps the evidence of the copy, and not the state
+//! *recovering*. After a crash it is therefore still a copy, whereas the copy of a server that was
+//! recovering still performs step 2.
+//!
+//! # An ordinary restart
+//!
+//! A server with no reason to doubt its disk follows the same steps, but skips step 2 and does not
+//! wait for peers that are silent, as long as a majority of the group answers. Raft's own proof
+//! covers this case, because the steps only withhold votes. They also protect a directory that was
+//! put back unnoticed, as by a snapshot of its volume, but only if every other server is intact and
+//! keeps answering until it has caught up.
+//!
+//! # A new group
+//!
+//! An empty server becomes a *founder* if two rounds show that no server has begun to take part. By
+//! the argument above, no decision then counts anything that it has forgotten. One round is enough
+//! if a majority is empty, because a group begins only after all its servers have been founders.
+//! A founder becomes a member when all servers are founders with the same group id, which server 0
+//! draws. If all directories of a group are emptied, nothing is left to tell it from a new group.
+//! So a server can be told to stay empty until the operator allows it to become a founder.
+
+use raft::{Index, ServerId, Term, Time, request_vote::RequestVoteArgs, state::Core};
+use serde::{Deserialize, Serialize};
+
+use super::record::{GroupId, Identity, Membership, Mismatch, Record};
+use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
+
+/// The term and index of a log's last entry. The greater value is more up-to-date (§5.4.1).
+pub(super) type LogEnd = (Term, Index);
+
+/// A request that asks another server of the group for its state. The reply is an `Answer`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Question {
+    /// The server that asks.
+    pub(super) server: ServerId,
+    pub(super) record: Record,
+}
+
+/// The reply to a `Question`. It contains the state of the replying server at the moment when it is
+/// asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Answer {
+    pub(super) record: Record,
+    pub(super) term: Term,
+    pub(super) log_end: LogEnd,
+    /// If the answering server is the leader, this is the term and index of the last entry that it
+    /// knows the asking server to have stored (its `match_index` for that server). Otherwise
+    /// `None`.
+    pub(super) acknowledged: Option<LogEnd>,
+    /// The directory that the answering server has found at its address for the asking server.
+    pub(super) found_directory: Option<DirectoryId>,
+}
+
+/// When a question was sent. This decides whether its answer is out of date.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct AskedAt {
+    round: u64,
+    directory_changes: u64,
+}
+
+/// What is known about another server.
+#[derive(Clone, Copy, Debug, Default)]
+struct PeerState {
+    /// The peer's answer in the current round of questions.
+    answer: Option<Answer>,
+    /// The peer's latest answer in any round.
+    latest: Option<Answer>,
+    /// Whether the latest call to the peer has failed or timed out.
+    is_silent: bool,
+    /// Whether the peer's latest answer shows no conflict with this group's id and size. False
+    /// until the peer has answered.
+    is_verified: bool,
+    /// The peer's identity, if its latest answer shows that it belongs to another group.
+    foreign: Option<Identity>,
+    /// The directory at the peer's address. `None` if it is unknown, empty or of another group.
+    directory: Option<DirectoryId>,
+    /// How often `directory` has changed.
+    directory_changes: u64,
+}
+
+/// One server's progress through the recovery rule.
+#[derive(Clone, Debug)]
+pub(super) struct Recovery {
+    me: ServerId,
+    /// The record that is in effect.
+    record: Record,
+    /// The next [`Record`] of this server's membership, which takes effect once both that record
+    /// and the log are durable.
+    unsaved: Option<Record>,
+    /// A random ID, used if this server has to choose the ID of its group or its directory.
+    proposal: GroupId,
+    accepts_loss: bool,
+    may_found: bool,
+    /// Whether the server is recovering only because its files are copies.
+    is_copy: bool,
+    /// Whether the directory was empty when the server started. If so, it cannot be an old copy
+    /// that was made while the group was being founded.
+    started_empty: bool,
+    /// What is known about each peer, indexed by server id. This server's own element is unused.
+    peers: Vec<PeerState>,
+    round: u64,
+    /// The peers' answers from the previous round, in which each peer was asked for its state once.
+    previous: Option<Vec<Answer>>,
+    floor: Option<LogEnd>,
+    has_reached_floor: bool,
+    is_lost: bool,
+}
+
+impl Recovery {
+    /// Starts with the record from the disk. `proposal` is a random number.
+    pub(super) fn new(
+        me: ServerId,
+        mut record: Record,
+        proposal: GroupId,
+        accepts_loss: bool,
+    ) -> Recovery {
+        let proposal = proposal.max(ORIGINAL_DIRECTORY + 1);
+        if record.membership == Membership::Recovering {
+            record.directory = proposal;
+        }
+        if record.membership == Membership::Empty && me == 0 {
+            record.identity.group = Some(proposal);
+        }
+        Recovery {
+            me,
+            record,
+            unsaved: None,
+            proposal,
+            accepts_loss,
+            may_found: true,
+            is_copy: false,
+            started_empty: record.membership == Membership::Empty,
+            peers: vec![PeerState::default(); record.identity.servers],
+            round: 0,
+            previous: None,
+            floor: None,
+            has_reached_floor: false,
+            is_lost: false,
+        }
+    }
+
+    /// Makes a founder or a member recover, because its files are copies. Call this at the start.
+    pub(super) fn distrust_copy(&mut self) {
+        self.record = Record { directory: self.proposal, ..self.record.marked_as_recovering() };
+        self.is_copy = true;
+    }
+
+    /// Keeps an empty server from becoming a founder.
+    pub(super) fn forbid_founding(&mut self) {
+        self.may_found = false;
+    }
+
+    /// Undoes [`Recovery::forbid_founding`].
+    pub(super) fn allow_founding(&mut self) {
+        self.may_found = true;
+    }
+
+    // --- What the server may do ---
+
+    /// Returns whether the server may accept entries and snapshots from a leader.
+    pub(super) fn may_follow_leader(&self) -> bool {
+        self.floor.is_some()
+    }
+
+    /// Whether Raft may consider this candidate's request for a vote.
+    pub(super) fn may_vote_for(&self, candidate: &RequestVoteArgs) -> bool {
+        let log_end = (candidate.last_log_term, candidate.last_log_index);
+        self.has_reached_floor || self.floor.is_some_and(|floor| log_end >= floor)
+    }
+
+    /// Returns whether the server may start an election.
+    pub(super) fn may_campaign(&self) -> bool {
+        self.has_reached_floor && self.record.membership == Membership::Member
+    }
+
+    /// Whether Raft's requests may be sent to `server`. The requests contain no group id, so a
+    /// wrong address in the list of peers would otherwise overwrite the log of another group.
+    pub(super) fn may_send_to(&self, server: ServerId) -> bool {
+        self.peers[server].is_verified
+    }
+
+    /// Returns whether clients' commands may be sent to `server`. The absence of a conflict is not
+    /// enough for that, because a server without a group id conflicts with no group.
+    pub(super) fn may_forward_to(&self, server: ServerId) -> bool {
+        let own = self.record;
+        let latest = self.peers[server].latest.filter(|_| self.may_send_to(server));
+        latest.is_some_and(|Answer { record, found_directory, .. }| match found_directory {
+            // The peer calls another server under this id, so it may be in a copy of this group.
+            Some(found) if found != own.directory => false,
+            Some(found) if found != ORIGINAL_DIRECTORY => true,
+            _ if own.identity.group.is_some() => {
+                own.final_group_id().is_some_and(|id| record.saved_group_id() == Some(id))
+            }
+            // A group of data format 1 or 2 serves before it has an id.
+            _ => own.membership == Membership::Member && record == own,
+        })
+    }
+
+    /// Returns the peers whose latest answer shows that they belong to another group.
+    pub(super) fn foreign_peers(&self) -> Vec<ServerId> {
+        let foreign = self.other_peers().filter(|(_, peer)| peer.foreign.is_some());
+        foreign.map(|(server, _)| server).collect()
+    }
+
+    /// Returns whether `directory` was found at the address of `server`. Raft's requests from any
+    /// other directory must not be acknowledged.
+    pub(super) fn has_found(&self, server: ServerId, directory: DirectoryId) -> bool {
+        self.directory_of(server) == Some(directory)
+    }
+
+    fn directory_of(&self, server: ServerId) -> Option<DirectoryId> {
+        self.peers.get(server)?.directory
+    }
+
+    /// Returns whether the server is stuck at step 2 of the recovery rule, because a majority has
+    /// lost data.
+    pub(super) fn majority_has_lost_data(&self) -> bool {
+        self.is_lost
+    }
+
+    /// Returns an error if so many peers belong to another group that this server can never take
+    /// part.
+    pub(super) fn group_mismatch_error(&self) -> Option<Mismatch> {
+        let foreign: Vec<_> = self.peers.iter().filter_map(|peer| peer.foreign).collect();
+        self.record
+            .identity
+            .check_foreign_peers(&foreign)
+            .err()
+            .filter(|_| !self.may_follow_leader())
+    }
+
+    /// Returns the server's membership state and the identity of its group.
+    pub(super) fn membership_record(&self) -> Record {
+        self.record
+    }
+
+    // --- Questions and answers ---
+
+    /// Returns the number of the current round of asking all peers for their state. An answer
+    /// counts for the round in which it was requested.
+    pub(super) fn round(&self) -> u64 {
+        self.round
+    }
+
+    /// Returns the value to keep with a question that is sent to `server` now.
+    pub(super) fn asked_at(&self, server: ServerId) -> AskedAt {
+        AskedAt { round: self.round, directory_changes: self.peers[server].directory_changes }
+    }
+
+    /// Returns whether the sender of `question` is waiting until this server has found it at its
+    /// address. This server should then send a question to that address.
+    pub(super) fn should_ask_back(&self, question: &Question) -> bool {
+        question.record.membership == Membership::Recovering
+            && !self.record.conflicts_with(&question.record)
+            && !self.has_found(question.server, question.record.directory)
+    }
+
+    /// Returns the servers to ask, which are those that have not answered in the current round of
+    /// questions.
+    pub(super) fn peers_yet_to_answer(&self) -> Vec<ServerId> {
+        // While any peer does not answer, a server that is founding a new group asks all peers
+        // again, because one of them may have become a full member in the meantime.
+        let asks_all = self.record.membership == Membership::Founder
+            && self.other_peers().any(|(_, peer)| peer.is_silent);
+        self.other_peers()
+            .filter(|(_, peer)| asks_all || peer.answer.is_none())
+            .map(|(server, _)| server)
+            .collect()
+    }
+
+    /// Returns the request with which this server asks a peer for its state.
+    pub(super) fn state_request(&self) -> Question {
+        Question { server: self.me, record: self.record }
+    }
+
+    /// Returns this server's state as the answer to a peer's `question`. The answer must not be
+    /// sent before Raft's state is durable.
+    pub(super) fn answer_state_request(&self, question: &Question, core: &mut Core) -> Answer {
+        let mut acknowledged = None;
+        if !self.record.conflicts_with(&question.record) && !self.should_ask_back(question) {
+            if question.record.membership == Membership::Recovering {
+                // The leader would otherwise never resend the entries that the server has lost.
+                core.forget_progress(question.server);
+            }
+            let progress = core.progress_of(question.server);
+            acknowledged = progress.map(|(index, _)| (core.log().term(index).unwrap_or(0), index));
+        }
+        Answer {
+            record: self.record,
+            term: core.state().0,
+            log_end: log_end(core),
+            acknowledged,
+            found_directory: self.directory_of(question.server),
+        }
+    }
+
+    /// Notes that a call to `server` has failed or is overdue.
+    pub(super) fn record_failed_call(&mut self, server: ServerId) {
+        self.peers[server].is_silent = true;
+    }
+
+    /// Handles the answer to a question.
+    pub(super) fn handle_state_reply(
+        &mut self,
+        AskedAt { round, directory_changes }: AskedAt,
+        from: ServerId,
+        answer: Answer,
+        core: &mut Core,
+        now: Time,
+    ) {
+        let is_foreign = self.record.conflicts_with(&answer.record);
+        let peer = &mut self.peers[from];
+        let Record { membership, identity, directory } = answer.record;
+        let directory = (!is_foreign && membership != Membership::Empty).then_some(directory);
+        if directory != peer.directory {
+            if directory_changes != peer.directory_changes {
+                // This may be a late answer from the previous directory.
+                return;
+            }
+            (peer.directory, peer.directory_changes) = (directory, directory_changes + 1);
+        }
+        peer.latest = Some(answer);
+        peer.foreign = is_foreign.then_some(answer.record.identity);
+        (peer.is_silent, peer.is_verified) = (is_foreign, !is_foreign);
+        if is_foreign || round != self.round {
+            return;
+        }
+        let is_found = answer.found_directory == Some(self.record.directory);
+        if self.record.membership == Membership::Recovering && !is_found {
+            return;
+        }
+        let is_replaced = answer.found_directory.is_some() && !is_found;
+        peer.answer = Some(answer);
+        match self.record.membership {
+            Membership::Empty if membership.knows_group_has_formed() => {
+                self.begin_recovery(core, now);
+            }
+            Membership::Founder
+                if membership.knows_group_has_formed() && identity == self.record.identity =>
+            {
+                self.unsaved = Some(Record { membership: Membership::Member, ..self.record });
+            }
+            Membership::Founder
+                if membership.knows_group_has_formed() && identity.group.is_some() =>
+            {
+                self.record.identity.group = None;
+                self.begin_recovery(core, now);
+            }
+            Membership::Member if is_replaced || lacks_acknowledged_entry(core, &answer) => {
+                self.begin_recovery(core, now);
+            }
+            _ => {}
+        }
+    }
+
+    // --- The rule ---
+
+    /// Marks this server as recovering, and restarts the recovery rule at step 1.
+    fn begin_recovery(&mut self, core: &mut Core, now: Time) {
+        if !core.is_follower() {
+            core.observe_term(core.state().0 + 1, now);
+        }
+        self.record = self.record.marked_as_recovering();
+        self.record.directory = self.proposal;
+        self.unsaved = Some(self.record);
+        (self.floor, self.has_reached_floor) = (None, false);
+        self.begin_next_round();
+        self.previous = None;
+    }
+
+    /// Performs every step of the recovery rule that the answers so far and the server's own log
+    /// allow.
+    pub(super) fn advance(&mut self, core: &mut Core, now: Time) {
+        if self.unsaved.is_none() && self.is_round_complete() {
+            match self.record.membership {
+                Membership::Empty => self.try_to_become_founder(),
+                Membership::Founder => self.try_to_become_member(),
+                Membership::Recovering | Membership::Member => {
+                    let second = self.begin_next_round();
+                    if let Some(first) = self.previous.replace(second.clone()) {
+                        self.recover(&first, &second, core, now);
+                    }
+                }
+            }
+        }
+        if !self.has_reached_floor && self.floor.is_some_and(|floor| log_end(core) >= floor) {
+            (self.has_reached_floor, self.is_lost) = (true, false);
+            if self.record.membership == Membership::Recovering {
+                self.unsaved = Some(Record {
+                    membership: Membership::Member,
+                    ..self.unsaved.unwrap_or(self.record)
+                });
+            }
+        }
+    }
+
+    /// Returns the changed membership record, which the caller must save once the log is durable.
+    /// Returns `None` if the record has not changed.
+    pub(super) fn unsaved_record(&self) -> Option<Record> {
+        self.unsaved
+    }
+
+    /// Returns what to write to the disk for `record`. A copy is not stored as recovering.
+    pub(super) fn record_to_store(&self, record: Record) -> Record {
+        if self.is_copy { Record { membership: Membership::Member, ..record } } else { record }
+    }
+
+    /// Notes that `record` is durable.
+    pub(super) fn mark_record_saved(&mut self, record: Record) {
+        if self.unsaved == Some(record) {
+            let was_founder = self.record.membership == Membership::Founder;
+            if was_founder && record.membership == Membership::Member && self.started_empty {
+                (self.floor, self.has_reached_floor) = (Some((0, 0)), true);
+            }
+            self.is_copy &= record.membership == Membership::Recovering;
+            (self.record, self.unsaved) = (record, None);
+        }
+    }
+
+    fn other_peers(&self) -> impl Iterator<Item = (ServerId, &PeerState)> {
+        self.peers.iter().enumerate().filter(|(server, _)| *server != self.me)
+    }
+
+    fn majority_size(&self) -> usize {
+        self.peers.len() / 2 + 1
+    }
+
+    /// Returns whether every peer has answered in the current round. A full member needs answers
+    /// from only a majority, if the calls to all remaining peers have failed.
+    fn is_round_complete(&self) -> bool {
+        let missing: Vec<_> =
+            self.other_peers().filter(|(_, peer)| peer.answer.is_none()).collect();
+        let may_skip_missing = self.record.membership == Membership::Member
+            && self.peers.len() - missing.len() >= self.majority_size()
+            && missing.iter().all(|(_, peer)| peer.is_silent);
+        missing.is_empty() || may_skip_missing
+    }
+
+    /// Begins a new round of questions, and returns the answers from the round that has ended.
+    fn begin_next_round(&mut self) -> Vec<Answer> {
+        self.round += 1;
+        self.peers.iter_mut().filter_map(|peer| peer.answer.take()).collect()
+    }
+
+    /// Performs steps 2 to 4 of the recovery rule, given the answers from two consecutive rounds of
+    /// questions.
+    fn recover(&mut self, first: &[Answer], second: &[Answer], core: &mut Core, now: Time) {
+        if !self.adopt_group_id(first, second) || self.has_reached_floor {
+            return;
+        }
+        let answers = || first.iter().chain(second);
+        let term = answers().map(|answer| answer.term).max().unwrap_or(0);
+        let leader =
+            second.iter().find(|answer| answer.acknowledged.is_some() && answer.term == term);
+        let is_recovering = self.record.membership == Membership::Recovering;
+        let forgetful = 1 + second
+            .iter()
+            .filter(|answer| answer.record.membership.may_have_lost_data())
+            .count();
+        // A server on an empty directory stays in term 0 until it has passed step 2.
+        let has_empty_peer = core.state().0 > 0
+            && second
+                .iter()
+                .any(|answer| answer.term == 0 && answer.record.membership.may_have_lost_data());
+        let skips_step_2 = !is_recovering || self.is_copy && !has_empty_peer || self.accepts_loss;
+        if forgetful >= self.majority_size() && !skips_step_2 {
+            self.is_lost = !self.may_follow_leader() || leader.is_none();
+            return;
+        }
+        self.is_lost = false;
+        if !self.may_follow_leader() {
+            // Step 3.
+            core.observe_term(term, now);
+            core.abstain();
+        }
+        // A recovering peer may be waiting for a dead server, so a server that restarts normally
+        // ignores that peer's log.
+        let logs = answers()
+            .filter(|answer| is_recovering || answer.record.membership == Membership::Member);
+        let longest = logs.map(|answer| answer.log_end).max().unwrap_or_default();
+        let floor = leader.map_or(longest, |leader| leader.log_end);
+        self.floor = Some(self.floor.map_or(floor, |earlier| earlier.min(floor)));
+    }
+
+    /// Adopts the group's id if this server has none. Returns false if its peers disagree about it.
+    fn adopt_group_id(&mut self, first: &[Answer], second: &[Answer]) -> bool {
+        if self.record.identity.group.is_some() {
+            return true;
+        }
+        let mut ids =
+            first.iter().chain(second).filter_map(|answer| answer.record.saved_group_id());
+        let known = ids.next();
+        if ids.any(|id| Some(id) != known) {
+            return false;
+        }
+        // A group that was founded in data format 1 or 2 has no id yet.
+        let all_have_answered = first.len().min(second.len()) + 1 == self.peers.len();
+        if let Some(id) = known.or((self.me == 0 && all_have_answered).then_some(self.proposal)) {
+            self.unsaved = Some(self.record.with_group_id(id));
+        }
+        true
+    }
+
+    /// Ends a round of questions whose answers show that no server has taken part in Raft yet.
+    /// Makes this server a founder of a new group if this was the second such round, or if a
+    /// majority of the servers have empty directories.
+    fn try_to_become_founder(&mut self) {
+        let first_server = self.peers[0].answer;
+        let answers = self.begin_next_round();
+        let empty = 1 + answers
+            .iter()
+            .filter(|answer| answer.record.membership == Membership::Empty)
+            .count();
+        let group = match first_server {
+            Some(answer) => answer.record.identity.group,
+            // This server is server 0, which chooses the group id. It reuses an id that a peer has
+            // saved, because it may have chosen that id before a crash or on an earlier disk.
+            None => answers
+                .iter()
+                .find_map(|answer| answer.record.saved_group_id())
+                .or(Some(self.proposal)),
+        };
+        let is_second_round = self.previous.replace(answers).is_some();
+        if self.may_found && (is_second_round || empty >= self.majority_size()) {
+            let identity = Identity { group, ..self.record.identity };
+            self.unsaved =
+                Some(Record { membership: Membership::Founder, identity, ..self.record });
+        }
+    }
+
+    /// Becomes a member if all servers are founders with the same group ID. Otherwise forgets the
+    /// answers that differ, so that those servers are asked again.
+    fn try_to_become_member(&mut self) {
+        let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group_id());
+        if let Some(id) = first_server.filter(|id| Some(*id) != self.record.identity.group) {
+            self.unsaved = Some(self.record.with_group_id(id));
+            return;
+        }
+        for peer in &mut self.peers {
+            peer.answer.take_if(|answer| answer.record != self.record);
+        }
+        if self.is_round_complete() {
+            self.unsaved = Some(Record { membership: Membership::Member, ..self.record });
+            self.begin_next_round();
+        }
+    }
+}
+
+/// Returns the term and index of the log's last entry.
+pub(super) fn log_end(core: &Core) -> LogEnd {
+    (core.log().last_term(), core.log().last_index())
+}
+
+/// Returns whether `answer` proves that this server has forgotten an entry that it acknowledged
+/// to the answering leader. A missing entry is proof unless this server has seen a later term,
+/// whose leader could have removed the entry.
+fn lacks_acknowledged_entry(core: &Core, answer: &Answer) -> bool {
+    answer.acknowledged.is_some_and(|(term, index)| {
+        // The term is 0 if the entry is in the leader's snapshot.
+        let differs = term > 0 && core.log().term(index).is_some_and(|own| own != term);
+        answer.term >= core.state().0 && (index > core.log().last_index() || differs)
+    })
+}

@@ -1,0 +1,102 @@
+//! Turns a server into a process, with a command line, ports, a status and a clean shutdown.
+//! Start reading at [`ServerProcess`].
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `settings`, `config_file` | parse the command line and the configuration file |
+//! | `process`, `port` | set up a server's ports, peers and storage, and shut it down |
+//! | `founding` | `kvctl init`, without which empty servers serve nothing |
+//! | `one_group` | keeps calls to a list of addresses inside one group |
+//! | `status`, `redis`, `metrics`, `log` | report the state of a server |
+//! | `registration` | the RPCs about the identities and addresses of the groups of Lab 4 |
+
+mod config_file;
+pub mod founding;
+mod log;
+mod metrics;
+pub mod one_group;
+mod port;
+mod process;
+mod redis;
+pub mod registration;
+mod settings;
+pub mod status;
+
+use std::{env, ffi::OsString, panic, process::ExitCode};
+
+use clap::Parser;
+use labrpc::tcp::PROTOCOL;
+use raft::persister::FORMAT;
+
+pub use process::{CONTROLLER, ServerProcess};
+pub use settings::{CLUSTER, DEFAULT_WRITE_TIMEOUT_MS, Settings, address, paths};
+
+/// The exit code for invalid arguments or an invalid configuration. Other errors exit with 1.
+const USAGE_EXIT_CODE: u8 = 2;
+
+/// An error in the arguments or the configuration. It makes the program exit with code 2.
+#[derive(Debug)]
+pub struct Usage(pub String);
+
+impl std::fmt::Display for Usage {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Usage {}
+
+/// Parses the arguments. `--version` also shows the supported protocol and data format.
+fn parse_arguments<A: Parser>(command_line: &[OsString]) -> Result<A, clap::Error> {
+    let package = env!("CARGO_PKG_VERSION");
+    let version = format!("{package}, protocol {PROTOCOL}, data folders up to version {FORMAT}");
+    let command = A::command().version(&*version.leak());
+    A::from_arg_matches(&command.try_get_matches_from(command_line)?)
+}
+
+/// Parses the command line, and runs `run` on a multi-threaded runtime. If that fails, prints the
+/// error, and returns exit code 2 for invalid arguments and 1 otherwise.
+pub fn main<A, F>(run: impl FnOnce(A) -> F) -> ExitCode
+where
+    A: Parser,
+    F: Future<Output = anyhow::Result<()>>,
+{
+    exit_on_panic();
+    let merged =
+        config_file::merge_config_file_args(env::args_os().collect()).map_err(anyhow::Error::from);
+    let outcome = merged.and_then(|merged| {
+        let arguments = parse_arguments(&merged.command_line)
+            .map_err(|error| merged.explain_parse_error(error))?;
+        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+        let outcome = runtime.block_on(run(arguments));
+        runtime.shutdown_background();
+        outcome
+    });
+    match outcome {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => match error.downcast_ref::<clap::Error>() {
+            // If printing the error fails, just exit with 1.
+            Some(error) => error
+                .print()
+                .map_or(ExitCode::FAILURE, |()| ExitCode::from(error.exit_code() as u8)),
+            None => {
+                eprintln!("error: {error:#}");
+                if error.is::<Usage>() {
+                    ExitCode::from(USAGE_EXIT_CODE)
+                } else {
+                    ExitCode::FAILURE
+                }
+            }
+        },
+    }
+}
+
+/// Makes a panic in any task exit the process with code 101. A server that has lost some of its
+/// tasks would be worse than one that is down.
+fn exit_on_panic() {
+    let print_panic = panic::take_hook();
+    panic::set_hook(Box::new(move |panic| {
+        print_panic(panic);
+        std::process::exit(101);
+    }));
+}
