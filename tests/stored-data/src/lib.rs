@@ -1,8 +1,9 @@
 //! Files that earlier releases have written. Every later release must read them without loss, as
 //! `docs/src/compatibility.md` promises. `data/README.md` describes each file, and names its test.
 //!
-//! The tests in this crate open the files of the tools and of MapReduce, and check the type tags.
+//! The tests in this crate open the files of the tools, and check the type tags.
 //! Data directories need sockets and disks, so their tests are in `torture/tests/programs`.
+//! The test of the checkpoints is in `real/mapreduce-jobs`.
 
 use std::{
     fs::File,

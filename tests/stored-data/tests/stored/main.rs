@@ -1,6 +1,5 @@
 //! Opens the files that earlier releases have written, and checks their contents.
 
-mod checkpoints;
 mod grading;
 mod histories;
 mod progress;
