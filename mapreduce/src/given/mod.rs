@@ -6,4 +6,5 @@ pub mod apps;
 pub mod corpus;
 pub mod journal;
 pub(crate) mod values;
+#[allow(unreachable_pub, reason = "a solution need not export this module")]
 pub mod words;

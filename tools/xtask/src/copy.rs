@@ -294,10 +294,11 @@ fn reference_solution_folder(name: &'static str) -> &'static str {
 }
 
 /// Returns the files that a student does not write in a blank handout of Lab 1: the programs, the
-/// RPC module, the folder `given` and, as in grading, the reference's manifest.
+/// RPC module, the folder `given`, the examples and, as in grading, the reference's manifest.
 fn provided_mapreduce_files(root: &Path) -> io::Result<OriginalPathByCopyPath> {
     let folder = Path::new(reference_solution_folder(MAPREDUCE_CRATE_NAME));
-    let paths = [&MAPREDUCE_STARTING_PATHS[..], &["src/given", MANIFEST_FILE_NAME]].concat();
+    let paths =
+        [&MAPREDUCE_STARTING_PATHS[..], &["src/given", "examples", MANIFEST_FILE_NAME]].concat();
     let mut files = files::list_files_to_copy(&root.join(folder), folder, &|_| false)?;
     files.retain(|file, _| paths.iter().any(|path| file.starts_with(folder.join(path))));
     Ok(files)
