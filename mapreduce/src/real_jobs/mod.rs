@@ -3,17 +3,10 @@
 //!
 //! A guided handout provides all of this code.
 
-pub(crate) mod coordinator_process;
-pub(crate) mod statistics;
-pub(crate) mod task_checks;
-pub(crate) mod worker_process;
-
-// Grading also builds the following modules with solutions from older handouts, which declare them
-// at the root of the crate. So they refer to each other as `crate::NAME`, they cannot use the
-// modules above, and the items that those solutions use must keep their names.
 pub(crate) mod checkpoint;
 pub mod command;
 pub(crate) mod contents;
+pub(crate) mod coordinator_process;
 pub(crate) mod descriptors;
 pub(crate) mod greeting;
 pub(crate) mod input;
@@ -22,5 +15,8 @@ pub(crate) mod ownership;
 pub(crate) mod progress;
 pub mod sequential;
 pub(crate) mod signals;
+pub(crate) mod statistics;
+pub(crate) mod task_checks;
 pub(crate) mod transport;
+pub(crate) mod worker_process;
 pub(crate) mod workplace;

@@ -132,10 +132,6 @@ impl Workplace {
 pub(crate) struct RecordedInputs(HashMap<PathBuf, Input>);
 
 /// The checks that a worker performs.
-#[allow(
-    dead_code,
-    reason = "this file is also built with the `src` of earlier handouts, which never calls these"
-)]
 impl Workplace {
     /// Returns the job's application. The first worker to call this makes `proposed` the
     /// application. The choice outlasts a restart of the coordinator, as the finished tasks do.
