@@ -77,18 +77,19 @@ mod task;
 pub mod worker;
 
 use given::{values, words};
-// The modules of `real_jobs` refer to each other by these paths.
-use real_jobs::{checkpoint, contents, greeting, input, ownership, progress, transport, workplace};
 
 pub use files::partition;
 pub use given::{
     app::{Application, Border, Combiner, Emit, Functions},
     apps, corpus, journal,
 };
-pub use input::{Input, Split};
-pub use progress::Summary;
-pub use real_jobs::{command, sequential};
+pub use real_jobs::{
+    command,
+    input::{Input, Split},
+    progress::Summary,
+    sequential,
+    transport::{Address, SOCKET_DEFAULT},
+};
 pub use scheduler::{Assignment, Counts, Scheduler, Settings, Task, WorkerId};
-pub use transport::{Address, SOCKET_DEFAULT};
 pub use values::Values;
 pub use words::for_each_word;

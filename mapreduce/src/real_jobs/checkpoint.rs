@@ -13,7 +13,7 @@ use labgob::Tag;
 use rustc_hash::FxHasher;
 use serde::{Deserialize, Serialize};
 
-use crate::{Input, Task, files::Pending, workplace::Workplace};
+use crate::{Input, Task, files::Pending, real_jobs::workplace::Workplace};
 
 /// The string that starts every checkpoint and identifies its format. A new format needs a string
 /// that differs in more than one bit, so that a flipped bit cannot turn one into the other.
@@ -148,7 +148,7 @@ fn describe_plan_difference(saved: &Plan, ours: &Plan) -> Option<String> {
     if let Some((input, _)) = saved.inputs.iter().zip(&ours.inputs).find(|(a, b)| a != b) {
         return Some(format!(
             "{} has been changed since the checkpoint was written",
-            crate::input::shown(&input.file)
+            crate::real_jobs::input::shown(&input.file)
         ));
     }
     if saved.reduces != ours.reduces {

@@ -16,7 +16,7 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use crate::{
     Application, Border, Split,
-    input::shown,
+    real_jobs::input::shown,
     words::{Category, is_letter},
 };
 

@@ -19,13 +19,15 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{
     Input, Split, Task,
-    checkpoint::{Checkpoint, Plan, Saved},
     coordinator::Options,
     files::{intermediate_name, output_name, parent_of},
     intermediate::{Header, Reader},
-    ownership,
+    real_jobs::{
+        checkpoint::{Checkpoint, Plan, Saved},
+        ownership,
+        workplace::{self, Held, Workplace},
+    },
     rpc::TaskOrder,
-    workplace::{self, Held, Workplace},
 };
 
 /// The maximum number of intermediate files (map tasks times reduce tasks), chosen so that their

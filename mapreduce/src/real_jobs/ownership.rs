@@ -15,7 +15,7 @@ use anyhow::{Context, Result, ensure};
 use crate::{
     Input,
     files::{Pending, ihash, output_name, parent_of},
-    input::shown,
+    real_jobs::input::shown,
 };
 
 /// Gives a result its final name, replacing an earlier job's file. Any other file of that name is

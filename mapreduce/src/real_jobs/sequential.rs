@@ -11,10 +11,12 @@ use anyhow::{Context, Result};
 use crate::{
     Application, Input, Split,
     collect::Collector,
-    contents::{self, Contents},
     files::output_name,
-    input, ownership,
-    workplace::{self, Held},
+    real_jobs::{
+        contents::{self, Contents},
+        input, ownership,
+        workplace::{self, Held},
+    },
 };
 
 /// Runs `app` over `files`, in their order, and writes `mr-out-0` in place of all results of an

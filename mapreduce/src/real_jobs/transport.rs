@@ -15,7 +15,7 @@ use labrpc::frames::{self, Transport};
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
-use crate::{greeting, workplace::Workplace};
+use crate::real_jobs::{greeting, workplace::Workplace};
 
 /// The default socket path. It is relative to the working directory, so that each job has its own
 /// socket.

@@ -19,7 +19,7 @@ use labgob::Tag;
 use crate::{
     Input,
     files::{Pending, intermediate_name, output_name, parent_of},
-    input::shown,
+    real_jobs::input::shown,
 };
 
 /// The start of the directory's name, which is followed by the job's ID.

@@ -33,7 +33,7 @@ pub(crate) fn remove(files: &mut Files) -> Result<(), Error> {
         }
         if !is_shared_with_reference(&folder) {
             remove_features(&mut manifest);
-            remove_from_sources(files, &folder)?;
+            remove_real_servers(files, &folder)?;
         }
         files.insert(path, manifest.to_string().into());
     }
@@ -44,7 +44,7 @@ pub(crate) fn remove(files: &mut Files) -> Result<(), Error> {
 ///
 /// # Errors
 /// Fails if one of the files is not valid Rust.
-pub fn remove_from_sources(files: &mut Files, folder: &Path) -> Result<(), Error> {
+pub fn remove_real_servers(files: &mut Files, folder: &Path) -> Result<(), Error> {
     features::remove_feature_gated_code(files, folder, &REAL_SERVER_FEATURES)
 }
 

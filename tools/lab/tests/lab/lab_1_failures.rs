@@ -161,7 +161,7 @@ note: run with \`RUST_BACKTRACE=1\` environment variable to display a backtrace"
     assert!(!printed.contains("RUST_BACKTRACE"), "{printed}");
 }
 
-/// The scripts report no events, like a solution from an old handout.
+/// The scripts report no events.
 #[test]
 fn the_report_ends_with_the_prints_of_processes_that_have_exited_and_promises_no_replay() {
     let printed = run_wc_test_with_scripts("echo listening; sleep 3; echo done >&2", "exit 0");
