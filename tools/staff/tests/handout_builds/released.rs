@@ -104,7 +104,9 @@ fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
         HandoutStyle::Guided => release.join(lab.folder()),
         HandoutStyle::Blank => release.join(BLANK_FOLDER).join(lab.solution_crate_name()),
     });
-    files.retain(|path, _| path.starts_with("src"));
+    let is_provided =
+        |path: &Path| lab.course_table_entry().provided.iter().any(|it| path.starts_with(it));
+    files.retain(|path, _| path.starts_with("src") && !is_provided(path));
     remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
     files
 }
