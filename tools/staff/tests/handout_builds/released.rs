@@ -104,6 +104,11 @@ fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
         HandoutStyle::Guided => release.join(lab.folder()),
         HandoutStyle::Blank => release.join(BLANK_FOLDER).join(lab.solution_crate_name()),
     });
+    if lab == Lab::SHARDKV {
+        // A blank handout takes this file from the reference.
+        let place = fs::read(release.join("shardkv/src/place.rs")).expect("it was released");
+        files.insert("src/place.rs".into(), place);
+    }
     let is_provided =
         |path: &Path| lab.course_table_entry().provided.iter().any(|it| path.starts_with(it));
     files.retain(|path, _| path.starts_with("src") && !is_provided(path));
