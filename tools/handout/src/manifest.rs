@@ -11,7 +11,7 @@ use toml_edit::{
 use crate::{Error, Files, HandoutScope, HandoutStyle, KvraftKind, Lab};
 
 /// The tables of the workspace's manifest from which `cargo remove` deletes entries.
-pub(crate) const PRUNED_TABLES: [&[&str]; 2] =
+const PRUNED_TABLES: [&[&str]; 2] =
     [&["workspace", "dependencies"], &["profile", "dev", "package"]];
 
 /// The lints that functions without their bodies set off. Their group, `unused`, must stay on, because

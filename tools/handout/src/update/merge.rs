@@ -7,7 +7,7 @@ use toml_edit::{DocumentMut, Item, Table, TableLike, Value, table};
 use super::started::StartedHandout;
 use crate::{
     Error, Files,
-    manifest::{PRUNED_TABLES, parse, protect_from_cargo_remove},
+    manifest::{parse, protect_from_cargo_remove},
 };
 
 /// Returns whether `path` is a manifest or a lock file.
@@ -28,26 +28,11 @@ pub(super) fn merge_cargo_file(
     if path.ends_with("Cargo.lock") {
         keep_locked_versions(&local, &mut merged);
     } else if started.original.contains_key(path) {
-        let mut original = parse(&started.original, path)?;
-        forget_removed_crates(&mut original, &local);
+        let original = parse(&started.original, path)?;
         apply_changes(original.as_table(), local.as_table(), merged.as_table_mut());
     }
     protect_from_cargo_remove(&mut merged);
     Ok(merged.to_string().into())
-}
-
-/// Takes what `cargo remove` has deleted from the workspace's manifest out of its original too, so
-/// that the deletion does not count as a change and the update restores the entries.
-fn forget_removed_crates(original: &mut DocumentMut, local: &DocumentMut) {
-    for path in PRUNED_TABLES {
-        let left = path.iter().try_fold(local.as_item(), |item, key| item.get(key));
-        let all = path
-            .iter()
-            .try_fold(original.as_table_mut(), |table, key| table.get_mut(key)?.as_table_mut());
-        if let Some(all) = all {
-            all.retain(|name, _| left.is_some_and(|left| left.get(name).is_some()));
-        }
-    }
 }
 
 /// Returns the student's manifest of a lab, with what the new version adds. Nothing that the student's

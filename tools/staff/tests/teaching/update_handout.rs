@@ -48,7 +48,7 @@ fn the_work_survives_an_update_that_stops_and_is_repeated() {
         folder,
         &format!(
             r#"echo '// mine' | tee -a {own_files} labrpc/src/lib.rs
-        printf '[workspace.dependencies.slab]\nversion = "0.4"\n' >> Cargo.toml
+        sed 's/^dependencies = {{/& slab = "0.4",/' Cargo.toml > manifest; mv manifest Cargo.toml
         printf '[dependencies.slab]\nworkspace = true\n' >> kvraft/Cargo.toml
         awk '{{ printf "%s\r\n", $0 }}' raft/src/lib.rs > crlf; mv crlf raft/src/lib.rs"#
         ),
@@ -104,19 +104,6 @@ fn a_started_guided_handout_keeps_its_part_and_loses_renamed_pages() {
         assert!(!is_page || read(path) == bytes, "{}", path.display());
     }
     assert_eq!(recorded_scope(&read(Path::new("Cargo.toml"))), Some(scope));
-}
-
-#[test]
-fn an_update_restores_what_cargo_remove_has_deleted() {
-    let scope = HandoutScope::blank(Lab::RAFT);
-    let folder = earlier_handout(scope, "");
-    let folder = folder.path();
-    shell(folder, "cargo add --offline -p raft slab; cargo remove --offline -p raft slab");
-    shell(folder, "! grep -q chacha20 Cargo.toml");
-    run_lab_expecting_code(0, &arguments(folder));
-    let ours = handout_of(scope).files().find(|(path, _)| *path == Path::new("Cargo.toml"));
-    let ours = String::from_utf8_lossy(ours.expect("it has a manifest").1);
-    assert_eq!(shell(folder, "cat Cargo.toml"), ours);
 }
 
 #[test]
