@@ -115,12 +115,18 @@ fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
         HandoutStyle::Guided => release.join(lab.folder()),
         HandoutStyle::Blank => release.join(BLANK_FOLDER).join(lab.solution_crate_name()),
     });
+    if lab == Lab::SHARDKV {
+        // A blank handout takes this file from the reference.
+        let place = fs::read(release.join("shardkv/src/place.rs")).expect("it was released");
+        files.insert("src/place.rs".into(), place);
+    }
+    let is_provided =
+        |path: &Path| lab.course_table_entry().provided.iter().any(|it| path.starts_with(it));
+    files.retain(|path, _| path.starts_with("src") && !is_provided(path));
     // The release's handouts had no real servers. Their other code is behind features that are off.
     let has_programs = !lab.course_table_entry().programs.is_empty();
     files.retain(|path, _| {
-        path.starts_with("src")
-            && !path.starts_with("src/real_server")
-            && (has_programs || !path.starts_with("src/bin"))
+        !path.starts_with("src/real_server") && (has_programs || !path.starts_with("src/bin"))
     });
     files
 }
