@@ -31,7 +31,7 @@
 //! * **[`service`]** defines the RPC between clerk and server, and **[`server`]** assembles the
 //!   layers.
 //! * **[`kv`] is the service of this lab**, a map. Nothing else in the crate is
-//!   specific to keys and values, and Lab 4 reuses it unchanged.
+//!   specific to keys and values, and Lab 4 reuses the whole crate unchanged.
 //!
 //! # Why exactly-once execution is hard
 //!

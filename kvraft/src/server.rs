@@ -47,7 +47,7 @@ impl<S: StateMachine + Default> Server<S> {
 }
 
 impl<S: StateMachine> Server<S> {
-    /// Like `start`, but uses `machine` as the initial state, and tries no small snapshots.
+    /// Like `start`, but uses `machine` as the initial state, and restores no snapshot on trial.
     pub fn start_with(
         peers: Vec<RaftEnd>,
         me: ServerId,

@@ -3,8 +3,6 @@
 //! Raft declares its RPCs with `#[tarpc::service]`. This service is written by hand instead,
 //! because it is generic over the state machine and the macro does not support generics.
 
-use std::sync::Arc;
-
 use labrpc::{ClientEnd, Service};
 use serde::{Deserialize, Serialize};
 use tarpc::RequestName;
@@ -37,8 +35,7 @@ impl<C> RequestName for Request<C> {
 
 /// Creates the RPC service of one server.
 pub(crate) fn create_rpc_service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> Service {
-    // Every request clones this handle, and cloning an `Arc` is cheaper than cloning an `Rsm`.
-    let rsm = Arc::new(rsm.clone());
+    let rsm = rsm.clone();
     Service::new(SERVICE_NAME, move |_context, request: Request<S::Command>| {
         let rsm = rsm.clone();
         async move { Ok(handle_request(&rsm, request).await) }

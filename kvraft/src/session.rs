@@ -6,8 +6,7 @@
 //!
 //! * **The session table is part of the replicated state.** Only applied entries add requests to
 //!   it, so all servers agree on what is a duplicate. If RPC handlers updated it, it would differ
-//!   from server to server. A server may discard a stored reply by itself, as `type_checks.rs` does
-//!   with one that would make a snapshot unreadable, but the request then remains a duplicate.
+//!   from server to server.
 //! * **The table is part of the snapshot**, and is saved atomically with the rest of the state. A
 //!   server that restored only one of the two would execute a duplicate or skip a command.
 //! * **A single `apply` does everything.** It looks up the client, executes the command, and stores

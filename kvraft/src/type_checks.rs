@@ -34,7 +34,8 @@ pub fn assert_intact<S: StateMachine>(output: &S::Output) {
 
 /// Removes the outputs that labgob could not read back from the session table. One of them would
 /// make the whole snapshot unreadable. Their requests become outdated, so that no retry executes
-/// them again, and the client's next request still counts as new.
+/// them again, and the client's next request still counts as new. So the servers still agree on
+/// which requests are duplicates.
 fn drop_unreadable_outputs<S: StateMachine>(machine: &mut ExactlyOnce<S>) {
     for (serial, output) in machine.sessions.last.values_mut() {
         // The outer `Option` stands for the table's own level of nesting.

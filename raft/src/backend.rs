@@ -96,7 +96,7 @@ impl Core {
         leader.progress.get(peer).map(|progress| (progress.match_index, progress.next_index))
     }
 
-    /// Makes a leader forget which entries `peer` has acknowledged, so that it can resend them.
+    /// Makes a leader forget which entries `peer` has acknowledged, because its disk has lost them.
     pub fn forget_progress(&mut self, peer: ServerId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(progress) = leader.progress.get_mut(peer)
@@ -106,6 +106,7 @@ impl Core {
     }
 
     /// Votes for this server unless it has voted, so that no candidate gets its vote in this term.
+    /// A server that has lost its disk may have voted already.
     pub fn abstain(&mut self) {
         if self.voted_for.is_none() && self.current_term > 0 {
             self.voted_for = Some(self.me);

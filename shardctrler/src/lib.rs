@@ -17,7 +17,7 @@
 //!                                             └─ rebalance, when groups join or leave
 //! ```
 //!
-//! The server, the log, the sessions and the snapshots all come unchanged from Lab 3. The new code
+//! The server, the log, the sessions and the snapshots all come unchanged from Lab 3. The new logic
 //! is in two files:
 //!
 //! * **`controller.rs` holds the list of all configurations.** A [`Command`] that asks for a change

@@ -9,12 +9,14 @@ use kvraft::{
 };
 use labrpc::End;
 use shardctrler::Config;
+use tarpc::{client::RpcError, context};
 use tokio::time::{sleep, timeout};
 
 use crate::{
     directory::{EndpointCache, MakeEnd, ServerRpcClient},
     generic::Store,
     key::key2shard,
+    rpc::Refusal,
 };
 
 /// How long to wait before asking the controller for a newer configuration, as in the course.
@@ -27,8 +29,8 @@ const EARLY_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
 pub struct Clerk<S = Kv> {
     controller: shardctrler::Clerk,
     directory: Arc<EndpointCache>,
-    /// The newest configuration that this clerk has fetched. It is refreshed only when a group
-    /// rejects a request, or does not reply in time.
+    /// The newest configuration that this clerk has fetched. Calls use it for as long as they
+    /// succeed, so they rarely involve the controller.
     config: Config,
     groups: HashMap<Vec<String>, Group<ServerRpcClient>>,
     identity: Identity,
@@ -115,7 +117,7 @@ impl<S: Store> Clerk<S> {
         // retries.
         let request = self.identity.request(command);
         loop {
-            if let Some(value) = self.send_to_shard_owner(shard, &request).await {
+            if let Some(Ok(value)) = self.send_to_shard_owner(shard, &request).await {
                 return value;
             }
             sleep(CONFIG_QUERY_PAUSE).await;
@@ -125,17 +127,51 @@ impl<S: Store> Clerk<S> {
 
     // lab: 4B, helper
     /// Sends the request to the shard's owner in our configuration. Returns `None` if the shard has
-    /// no owner, or the owner does not execute the request.
+    /// no owner, or none of the owner's servers answers.
     async fn send_to_shard_owner(
         &mut self,
         shard: usize,
         request: &Request<S::Command>,
-    ) -> Option<String> {
+    ) -> Option<Result<String, WrongGroup>> {
         let servers = self.config.servers_of(shard)?;
         if !self.groups.contains_key(servers) {
             self.groups.insert(servers.to_vec(), self.directory.group(servers));
         }
         let group = self.groups.get_mut(servers)?;
         S::send(group, request).await
+    }
+}
+
+/// The group does not serve the key, so there is no point in trying its other servers.
+pub struct WrongGroup;
+
+impl Store for Kv {
+    fn key(command: &Command) -> &str {
+        command.key()
+    }
+
+    async fn send(
+        group: &mut Group<ServerRpcClient>,
+        request: &Request<Command>,
+    ) -> Option<Result<String, WrongGroup>> {
+        group.ask_all(|server| send_to_server_once(server, request.clone())).await
+    }
+}
+
+/// Sends the request to one server, once.
+async fn send_to_server_once(
+    server: ServerRpcClient,
+    request: Request<Command>,
+) -> Result<Option<Result<String, WrongGroup>>, RpcError> {
+    Ok(answer_of_group(server.submit(context::current(), request).await?))
+}
+
+// lab: 4B
+/// Returns a server's reply if it holds for its whole group, and `None` to try another server.
+pub fn answer_of_group(reply: Result<String, Refusal>) -> Option<Result<String, WrongGroup>> {
+    match reply {
+        Ok(value) => Some(Ok(value)),
+        Err(Refusal::WrongGroup) => Some(Err(WrongGroup)),
+        Err(Refusal::WrongLeader | Refusal::NotReady) => None,
     }
 }

@@ -1,13 +1,15 @@
-//! The traits of the type parameters `S` and `R`, and their implementations for the lab. They let a
-//! program run this service with other commands and another storage. The lab provides this file.
+//! The traits of the type parameters `S` and `R`. They let a program run this service with other
+//! commands and another storage. The lab provides this file.
 
-use bytes::Bytes;
-use kvraft::{Kv, NotLeader, Rsm, StateMachine, clerk::Group, kv, session::Request};
+use kvraft::{Kv, NotLeader, Rsm, StateMachine, clerk::Group, session::Request};
 use raft::Raft;
 use serde::{Serialize, de::DeserializeOwned};
-use tarpc::{client::RpcError, context};
 
-use crate::{Command, HandOver, Output, Refusal, ServerRpcClient, ShardKv};
+use crate::{Command, Output, ServerRpcClient, ShardKv};
+pub use crate::{
+    clerk::{WrongGroup, answer_of_group},
+    movers::SourceCalls,
+};
 
 /// The map that holds the keys of one shard.
 pub trait Store:
@@ -17,36 +19,15 @@ pub trait Store:
     fn key(command: &Self::Command) -> &str;
 
     /// Sends a client's request to a group, like [`Group::ask_all`]. Returns `None` if no server
-    /// executes it, or if the group does not serve its key.
+    /// answers.
     fn send(
         group: &mut Group<ServerRpcClient>,
         request: &Request<Self::Command>,
-    ) -> impl Future<Output = Option<String>> + Send;
-}
-
-impl Store for Kv {
-    fn key(command: &kv::Command) -> &str {
-        command.key()
-    }
-
-    async fn send(
-        group: &mut Group<ServerRpcClient>,
-        request: &Request<kv::Command>,
-    ) -> Option<String> {
-        let ask = |server: ServerRpcClient| async move {
-            Ok(answer_of_group(server.submit(context::current(), request.clone()).await?))
-        };
-        group.ask_all(ask).await?.ok()
-    }
-}
-
-/// Returns a server's reply if it holds for its whole group, and `None` to try another server.
-pub fn answer_of_group(reply: Result<String, Refusal>) -> Option<Result<String, Refusal>> {
-    Some(reply).filter(|reply| !matches!(reply, Err(Refusal::WrongLeader | Refusal::NotReady)))
+    ) -> impl Future<Output = Option<Result<String, WrongGroup>>> + Send;
 }
 
 /// One server's copy of the replicated state of its group.
-pub trait Replicated: Send + Sync + 'static {
+pub trait Replicated: SourceCalls + Send + Sync + 'static {
     /// The map that holds the keys of one shard.
     type Store: Store;
 
@@ -64,20 +45,6 @@ pub trait Replicated: Send + Sync + 'static {
 
     /// See [`Rsm::kill`].
     fn kill(&self);
-
-    /// Asks one server of the source group for a shard's data. Returns `Ok(None)` if it refuses.
-    fn request_shard(
-        &self,
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> impl Future<Output = Result<Option<Bytes>, RpcError>> + Send;
-
-    /// Asks one server of the source group to delete a shard's data. Returns `Ok(None)` if it
-    /// refuses.
-    fn request_deletion(
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> impl Future<Output = Result<Option<()>, RpcError>> + Send;
 }
 
 impl Replicated for Rsm<ShardKv> {
@@ -97,20 +64,5 @@ impl Replicated for Rsm<ShardKv> {
 
     fn kill(&self) {
         Rsm::kill(self);
-    }
-
-    async fn request_shard(
-        &self,
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> Result<Option<Bytes>, RpcError> {
-        Ok(server.pull(context::current(), id).await?.ok())
-    }
-
-    async fn request_deletion(
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> Result<Option<()>, RpcError> {
-        Ok(server.delete(context::current(), id).await?.ok())
     }
 }

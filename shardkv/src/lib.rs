@@ -9,7 +9,7 @@
 //!
 //! The whole state of a group, including the shards that are moving to or from it, is one ordinary
 //! value, [`ShardKv`] (`machine.rs`). Like the map in Lab 3, it changes only when the group applies
-//! a log entry. That file contains all the logic of this lab, without any network or clock.
+//! a log entry. That file has the rules of this lab for a single group, without any network or clock.
 //!
 //! ```text
 //!  clerk.rs ── Get, Put, Append ──► server.rs ──┐
@@ -19,7 +19,7 @@
 //! ```
 //!
 //! In this lab, the type parameter `S` is always Lab 3's map, and `R` is always `Rsm<ShardKv>`. The
-//! file [`generic`] has their traits, and the calls to other servers.
+//! file [`generic`] has their traits.
 //!
 //! # The states of a shard
 //!
@@ -34,6 +34,8 @@
 //!            │                          │                       │   └── no owner now ──► Parked
 //!            └──── another group's now (the data waits in `departures`) ───────────────────┘
 //! ```
+//!
+//! A shard that has lost its owner while it was `Arriving` becomes `Parked` when it is installed.
 //!
 //! # One shard transfer
 //!

@@ -3,11 +3,19 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use kvraft::clerk::{Group, ROUND_PAUSE};
+use bytes::Bytes;
+use kvraft::{
+    Rsm,
+    clerk::{Group, ROUND_PAUSE},
+};
+use tarpc::{client::RpcError, context};
 use tokio::task::JoinSet;
 
 use crate::{
-    directory::ServerRpcClient, generic::Replicated, handover::HandOver, machine::Command,
+    directory::ServerRpcClient,
+    generic::Replicated,
+    handover::HandOver,
+    machine::{Command, ShardKv},
     shared::Shared,
 };
 
@@ -19,7 +27,7 @@ impl<R: Replicated> Shared<R> {
     // lab: 4B
     /// Runs all incoming transfers while this server is the leader. Each transfer has its own task,
     /// so that a dead group delays only its own shards.
-    /// `request_shard` and `request_deletion` of `Replicated` call the source group.
+    /// [`SourceCalls`] has the calls to the source group.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();
@@ -74,7 +82,7 @@ impl<R: Replicated> Shared<R> {
         id: HandOver,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
-        let contents = source.ask_all(|server| self.rsm.request_shard(server, id)).await?;
+        let contents = source.ask_all(|server| R::request_shard(&self.rsm, server, id)).await?;
         self.trace_transfer_step(id, contents.len(), "pulled");
         self.rsm.submit(Command::Install { id, contents }).await.ok()?;
         self.trace_transfer_step(id, 0, "installed");
@@ -100,3 +108,25 @@ impl<R: Replicated> Shared<R> {
         tracing::trace!(target: "shardkv", topic = "SHARD", server = &*self.name, gid = self.gid, num, shard, bytes, "{step}");
     }
 }
+
+/// The calls to one server of the source group. Each returns `Ok(None)` if that server refuses.
+pub trait SourceCalls {
+    /// Asks for the shard's data.
+    fn request_shard(
+        &self,
+        server: ServerRpcClient,
+        id: HandOver,
+    ) -> impl Future<Output = Result<Option<Bytes>, RpcError>> + Send {
+        async move { Ok(server.pull(context::current(), id).await?.ok()) }
+    }
+
+    /// Asks the source to delete the shard's data.
+    fn request_deletion(
+        server: ServerRpcClient,
+        id: HandOver,
+    ) -> impl Future<Output = Result<Option<()>, RpcError>> + Send {
+        async move { Ok(server.delete(context::current(), id).await?.ok()) }
+    }
+}
+
+impl SourceCalls for Rsm<ShardKv> {}

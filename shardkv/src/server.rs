@@ -84,6 +84,7 @@ impl<R: Replicated> ShardKvServer<R> {
             catch_up_target: OnceLock::new(),
         });
         let server = ShardKvServer { shared };
+        // Over TCP, an unreadable reply of the controller must not stop this server.
         let controller: Vec<End> = controller.iter().map(End::lenient).collect();
         let (shared, mut controller) =
             (server.shared.clone(), shardctrler::Clerk::new(&controller));

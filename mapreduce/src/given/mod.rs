@@ -1,4 +1,4 @@
-//! The code that the course provides: the applications, the types that they use, the test corpus
+//! The provided code: the applications, the types that they use, the test corpus
 //! and the journal. Grading always uses the original files of this folder.
 
 pub(crate) mod app;

@@ -8,7 +8,7 @@ use raft::Raft;
 use raft_durable::DurableRaft;
 use shardkv::{
     HandOver, Output, Place, Refusal, ServerRpcClient, ShardKvServer,
-    generic::{Replicated, Store, answer_of_group},
+    generic::{Replicated, SourceCalls, Store, WrongGroup, answer_of_group},
 };
 use tarpc::{
     client::RpcError,
@@ -127,12 +127,12 @@ impl Store for Kv {
     async fn send(
         group: &mut Group<ServerRpcClient>,
         request: &Request<crate::Command>,
-    ) -> Option<String> {
+    ) -> Option<Result<String, WrongGroup>> {
         let attempt = |server, request: &Request<_>| {
             let (server, request) = (real_client(&server), request.clone());
             async move { Ok(answer_of_group(server.submit(context::current(), request).await?)) }
         };
-        send_any_size(group, request, probe(request).as_ref(), Result::is_err, attempt).await?.ok()
+        send_any_size(group, request, probe(request).as_ref(), Result::is_err, attempt).await
     }
 }
 
@@ -157,7 +157,9 @@ impl Replicated for DurableGroup {
     fn kill(&self) {
         self.0.kill();
     }
+}
 
+impl SourceCalls for DurableGroup {
     /// Asks for the next chunk, or else for the start of the shard. Data that cannot be decoded
     /// counts as a refusal, because in the log it would stop every server.
     async fn request_shard(
