@@ -443,8 +443,8 @@ impl DurableRaft {
     }
 
     /// Like [`raft::Raft::service`], but waits for the disk, and refuses the requests that the
-    /// recovery rule forbids.
-    pub(super) fn raft_service(&self) -> Service {
+    /// recovery rule forbids. A server also needs the others of [`DurableRaft::add_services`].
+    pub fn raft_service(&self) -> Service {
         let raft = self.clone();
         Service::new("RaftService", move |ctx, request| {
             let raft = raft.clone();

@@ -19,6 +19,8 @@ pub use kvraft_tests::{ELECTION_TIMEOUT, Settings, check_appends, text_to_append
 pub use solution::LinkedSolution;
 
 use kvraft::KvServer;
+#[cfg(feature = "inside")]
+use kvraft::{Kv, kv::Command};
 
 /// The harness of one test, with a group of servers of type `S`.
 pub type Harness<S> = kvraft_tests::Harness<LinkedSolution<S>>;
@@ -32,5 +34,5 @@ pub type Client = kvraft_tests::Client<LinkedSolution<KvServer>>;
 /// The tests of Lab 3, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
     solution::register();
-    [&kvraft_tests::cases(), inside::REDIS_CLIENT_CASES, &inside::cases()].concat()
+    [kvraft_tests::cases(), inside::cases()].concat()
 }

@@ -130,7 +130,7 @@ mod calls {
 }
 
 /// Converts the tests' arguments for a server to the solution's type.
-pub(crate) fn convert_place(place: shardkv_tests::Place) -> Place {
+pub fn convert_place(place: shardkv_tests::Place) -> Place {
     Place {
         peers: place.peers.iter().map(End::client).collect(),
         me: place.me,

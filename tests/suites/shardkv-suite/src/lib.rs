@@ -37,6 +37,5 @@ pub type ScriptedController = shardkv_tests::Script<LinkedSolution>;
 pub fn cases() -> Vec<simulator::Case> {
     shardctrler_tests::register(&shardctrler_suite::LinkedSolution);
     shardkv_tests::register(&LinkedSolution);
-    let on_disks = if cfg!(feature = "servers") { shardkv_tests::LARGE_SHARD_CASES } else { &[] };
-    [&shardkv_tests::cases(), on_disks].concat()
+    shardkv_tests::cases()
 }

@@ -4,8 +4,6 @@
 
 #[cfg(feature = "inside")]
 mod quiet;
-#[cfg(feature = "redis")]
-mod redis;
 #[cfg(feature = "inside")]
 mod scenarios;
 #[cfg(feature = "inside")]
@@ -14,12 +12,6 @@ mod sessions;
 mod waiting;
 
 use simulator::{Case, cases};
-
-#[cfg(feature = "redis")]
-pub(super) use self::redis::CASES as REDIS_CLIENT_CASES;
-/// Tests with Redis clients, if the servers support them.
-#[cfg(not(feature = "redis"))]
-pub(super) const REDIS_CLIENT_CASES: &[Case] = &[];
 
 #[cfg(feature = "inside")]
 use self::{

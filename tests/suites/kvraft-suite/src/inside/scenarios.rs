@@ -9,9 +9,8 @@ use std::time::Duration;
 use cluster::views::status;
 use futures::future::join;
 use kvraft::{
-    Kv, StateMachine,
+    StateMachine,
     clerk::{Identity, ROUND_PAUSE},
-    kv::Command,
     session::{ExactlyOnce, Request, Seen},
 };
 use kvraft_tests::RECOVERY_TIMEOUT;
@@ -22,7 +21,7 @@ use super::{
     quiet::{cut_off_leader, wait_for_raft_status},
     waiting::check_reply_is_not_leader,
 };
-use crate::{Client, Config, Settings};
+use crate::{Client, Command, Config, Kv, Settings};
 
 /// How long a group may take to elect a leader and carry a request out.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);

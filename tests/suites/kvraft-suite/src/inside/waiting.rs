@@ -5,14 +5,14 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvraft::{NotLeader, clerk::Identity, kv::Command};
+use kvraft::{NotLeader, clerk::Identity};
 use kvraft_tests::RECOVERY_TIMEOUT;
 use raft::Term;
 use simulator::{Reliability::Reliable, Sim};
 use tokio::{task::JoinHandle, time::timeout};
 
 use super::quiet::{cut_off_leader, wait_for_raft_status};
-use crate::{Config, Settings};
+use crate::{Command, Config, Settings};
 
 /// How long three servers may take to elect a leader and to agree on one entry, including the time
 /// lost to split votes.

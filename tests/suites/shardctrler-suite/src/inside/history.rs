@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use cluster::ServerHandle;
-use shardctrler::{Config as ShardConfig, ConfigNum, ShardCtrlerServer};
+use shardctrler::{Config as ShardConfig, ConfigNum};
 use shardctrler_tests::RunningServers;
 use simulator::Sim;
+
+use crate::ShardCtrlerServer;
 
 /// How long a server may take to catch up. This allows for a few elections and the heartbeat after
 /// them.

@@ -8,7 +8,7 @@ use crate::{
     ms,
 };
 
-/// The test that needs the real servers' transport, which the suite adds for `DISK=1`.
+/// The test that needs the real servers' transport, and so runs only with `DISK=1`.
 pub const LARGE_SHARD_CASES: &[Case] = cases! {
     "4B" Extra "TestLargeShard4B" large_shard "Test: groups crash while a shard moves in pieces";
 };

@@ -1,0 +1,96 @@
+//! Runs the tests of Lab 3 on the real [`KvServer`], and tests its Redis front end.
+
+#[path = "../../../../../tests/suites/kvraft-suite/src/inside/mod.rs"]
+mod inside;
+mod redis;
+
+use std::process::ExitCode;
+
+use clients::{OpaqueCall, opaque_call};
+use cluster::{Opaque, ServerHandle};
+use futures::FutureExt;
+use kv_cluster::{Command, Kv, KvClerk, KvServer};
+use kvraft::session::ExactlyOnce;
+use kvraft_durable::DurableRsm;
+use kvraft_tests::{Adapter, Clerk, KvSolution, Settings, Solution, text_to_append};
+use labrpc::End;
+use raft::{Persister, Raft, ServerId};
+
+type Config = kvraft_tests::Harness<Store>;
+type Client = kvraft_tests::Client<Store>;
+
+fn main() -> ExitCode {
+    kvraft_tests::register(&Store);
+    simulator::suite_main([&kvraft_tests::cases(), redis::CASES, &inside::cases()].concat())
+}
+
+struct Store;
+
+impl Adapter for Store {
+    fn start_server(
+        &self,
+        peers: &[End],
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> ServerHandle {
+        let peers = peers.iter().map(End::client).collect();
+        let server = KvServer::on_storage(peers, me, persister, maxraftstate);
+        disk_suites::link_server(server, KvServer::raft, KvServer::services, KvServer::kill)
+    }
+
+    fn new_clerk(&self, servers: &[End]) -> Box<dyn Clerk> {
+        Box::new(LinkedClerk(Opaque::new(KvClerk::new(servers))))
+    }
+}
+
+impl Solution for Store {
+    type Server = Server;
+
+    fn adapter() -> &'static dyn Adapter {
+        &Store
+    }
+
+    fn from_handle(handle: ServerHandle) -> Server {
+        Server(handle.downcast::<KvServer>().clone())
+    }
+}
+
+impl KvSolution for Store {
+    type Clerk = dyn Clerk;
+
+    fn inner_clerk(clerk: &mut dyn Clerk) -> &mut dyn Clerk {
+        clerk
+    }
+}
+
+/// A real server with the methods that the white-box tests call on the lab's server.
+struct Server(KvServer);
+
+impl Server {
+    fn raft(&self) -> &Raft {
+        self.0.raft().lab()
+    }
+
+    fn rsm(&self) -> &DurableRsm<ExactlyOnce<Kv>> {
+        self.0.rsm()
+    }
+}
+
+struct LinkedClerk(Opaque<KvClerk>);
+
+impl Clerk for LinkedClerk {
+    fn get<'a>(&'a mut self, key: &'a str) -> OpaqueCall<'a, String> {
+        opaque_call(self.0.get_mut().submit(Command::Get { key: key.into() }))
+    }
+
+    fn put<'a>(&'a mut self, key: &'a str, value: &'a str) -> OpaqueCall<'a, ()> {
+        let put = Command::Put { key: key.into(), value: value.into() };
+        opaque_call(self.0.get_mut().submit(put).map(drop))
+    }
+
+    fn append<'a>(&'a mut self, key: &'a str, value: &'a str) -> OpaqueCall<'a, ()> {
+        let append = Command::Append { key: key.into(), value: value.into() };
+        opaque_call(self.0.get_mut().submit(append).map(drop))
+    }
+}
