@@ -1,6 +1,5 @@
 //! Runs the labs' real servers as processes and controls the network between them, for `make
-//! torture` and `make bench-cluster`. This crate is empty without the feature `real`.
-#![cfg(feature = "real")]
+//! torture` and `make bench-cluster`.
 
 pub mod commands;
 pub mod folder;

@@ -10,14 +10,14 @@ use std::{
 };
 
 use anyhow::{Context, bail, ensure};
-use kvraft::real_server::{
-    founding::found_group,
-    status::{ServerStatus, ask, leader},
-};
 use labrpc::{End, tcp::Party};
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
+};
+use server_process::{
+    founding::found_group,
+    status::{ServerStatus, ask, leader},
 };
 
 use crate::{ports::reserve_address, proxies::Proxies};

@@ -2,7 +2,7 @@
 //! `docs/src/compatibility.md` promises. `data/README.md` describes each file, and names its test.
 //!
 //! The tests in this crate open the files of the tools and of MapReduce, and check the type tags.
-//! Data directories need sockets and disks, so their tests are in `torture/tests/programs`.
+//! The tests of data directories and of the real store's tags are in `real/torture/tests/programs`.
 
 use std::{
     fs::File,
@@ -26,4 +26,12 @@ pub fn unpack(name: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     tar::Archive::new(GzDecoder::new(archive)).unpack(folder.path()).expect("it can be unpacked");
     folder
+}
+
+/// Returns the tag in the first four bytes of `bytes`.
+///
+/// # Panics
+/// Panics if there are fewer than four bytes.
+pub fn leading_tag(bytes: &[u8]) -> u32 {
+    u32::from_le_bytes(*bytes.first_chunk().expect("a tag"))
 }

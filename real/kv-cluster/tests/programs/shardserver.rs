@@ -1,5 +1,5 @@
 //! Tests of how `shardserver` and `kvctl` treat bad arguments and certificates. They also make
-//! cargo build this crate's programs, which the tests in `tests/real-servers/torture` run.
+//! cargo build this crate's programs, which the tests in `real/torture` run.
 
 use std::{fs, path::Path, process::Command};
 

@@ -4,14 +4,15 @@
 use std::{collections::BTreeMap, future::ready, sync::Arc};
 
 use futures::FutureExt;
-use kvraft::{Kv, service::Reply, session::Request};
+use kv_cluster::group::{GroupServer, Registration};
+use kvraft::{service::Reply, session::Request};
 use labrpc::{End, Server, Service};
 use raft::Persister;
 use shardctrler::{Command, Config, Refusal};
-use shardkv::{MakeEnd, Place, ShardKvServer, real_server::Registration};
+use shardkv::{MakeEnd, Place};
 
 use crate::{
-    clusters::{Cluster, SERVERS, Wiring, empty_disks, names, panics_during, run},
+    clusters::{SERVERS, Wiring, names, panics_during, run, sleep_ms},
     redis::{RedisClient, lab_3_front_end, lab_4_front_end},
 };
 
@@ -30,8 +31,8 @@ fn assert_no_panic(scenario: impl Future<Output = ()>) {
 }
 
 /// Starts group 1 of Lab 4, which consists of the server `alone`.
-fn start_single_server(wiring: &Wiring, controller: Vec<End>, make_end: MakeEnd) -> ShardKvServer {
-    let server = ShardKvServer::start(Place {
+fn start_single_server(wiring: &Wiring, controller: Vec<End>, make_end: MakeEnd) -> GroupServer {
+    let server = GroupServer::on_storage(Place {
         peers: vec![wiring.end("alone").client()],
         me: 0,
         persister: Persister::new(),
@@ -47,9 +48,14 @@ fn start_single_server(wiring: &Wiring, controller: Vec<End>, make_end: MakeEnd)
 #[test]
 fn a_follower_of_lab_3_survives_an_undecodable_reply_to_a_forwarded_command() {
     assert_no_panic(async {
-        let cluster = Cluster::<Kv>::start(1, None);
-        let group = [vec![garbling_peer(); SERVERS], cluster.wiring.ends("s")].concat();
-        let front_end = lab_3_front_end(&cluster.servers[cluster.follower().await], group);
+        let wiring = Wiring::new(1);
+        let servers = wiring.start_real_kv();
+        while !servers.iter().any(|server| server.raft().get_state().1) {
+            sleep_ms(10).await;
+        }
+        let follower = servers.iter().find(|server| !server.raft().get_state().1);
+        let group = [vec![garbling_peer(); SERVERS], wiring.ends("s")].concat();
+        let front_end = lab_3_front_end(follower.expect("only one server leads"), group);
         assert_eq!(RedisClient::connect(&front_end).call("STRLEN k").await, ":0");
     });
 }
@@ -91,7 +97,7 @@ fn an_undecodable_shard_is_fetched_from_the_next_server() {
     assert_no_panic(async {
         let wiring = Wiring::new(1);
         let mut controller = wiring.start_shardctrler();
-        wiring.start_shardkv(2, "b", &empty_disks());
+        wiring.start_real_group(2, "b");
         controller.join(BTreeMap::from([(2, names("b"))])).await.expect("the gid is new");
         wiring.shardkv_clerk().put("k", "~~~~~~~~").await;
         let (direct, make_end) = (wiring.end("b0"), wiring.make_end());

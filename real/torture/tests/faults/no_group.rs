@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use shardkv::real_server::NO_GROUP_MESSAGE;
+use kv_cluster::NO_GROUP_MESSAGE;
 
 use crate::{
-    clusters::{Wiring, empty_disks, names, run, sleep_ms},
+    clusters::{Wiring, names, run, sleep_ms},
     redis::{RedisClient, lab_4_front_end},
 };
 
@@ -15,7 +15,7 @@ fn commands_are_refused_exactly_while_there_is_no_group() {
     run(async {
         let wiring = Wiring::new(1);
         let mut controller = wiring.start_shardctrler();
-        let servers = wiring.start_shardkv(1, "a", &empty_disks());
+        let servers = wiring.start_real_group(1, "a");
         let front_end = lab_4_front_end(&servers[0], wiring.ends("controller"), wiring.make_end());
         let mut client = RedisClient::connect(&front_end);
         controller.newest().await;

@@ -8,16 +8,19 @@ use std::{
 };
 
 use futures::{FutureExt, future::join_all};
-use kvraft::{Clerk, Kv, KvClerk, Rsm, Server, StateMachine};
+use kv_cluster::Kv;
+use kvraft::{Clerk, KvClerk, Rsm};
+use kvraft_durable::{DurableMachine, DurableServer};
 use kvraft1::group::{self, GroupClerk, Request};
 use labrpc::{End, Service, tcp::Party};
-use raft::Persister;
+use raft::{Persister, Raft, apply_channel};
+use raft_durable::{Failure, Mismatch, OpenError, RunningServer, ServerConfig};
 use tarpc::context;
-use tokio::task::{JoinHandle, coop::consume_budget};
+use tokio::task::coop::consume_budget;
 
 use crate::{
     clusters::{SERVERS, panics_during, sleep_ms, within_ms},
-    unreadable_data::{Counter, Named, Nested, Omitting, Shifted, Unreadable},
+    unreadable_types::{Counter, Named, Nested, Omitting, Shifted, Unreadable},
 };
 
 /// Runs a scenario on one thread and on the real clock. Fails if it hangs.
@@ -50,35 +53,19 @@ fn ends(addresses: &[String]) -> Vec<End> {
     addresses.iter().map(|address| party().end(address)).collect()
 }
 
-/// A server with a directory and a port.
-struct RealServer<S: StateMachine> {
-    server: Server<S>,
-    persister: Persister,
-    listening: JoinHandle<()>,
+/// Starts server `me` of the group at `addresses`, in a directory below `folder`.
+async fn open<S: DurableMachine + Default>(
+    folder: &Path,
+    addresses: &[String],
+    me: usize,
+) -> Result<(DurableServer<S>, RunningServer), OpenError> {
+    let config = ServerConfig::new(party(), addresses, me, folder.join(me.to_string()), "test");
+    DurableServer::open(config, 200).await
 }
 
-impl<S: StateMachine + Default> RealServer<S> {
-    async fn start(folder: &Path, addresses: &[String], me: usize) -> Self {
-        let persister = Persister::open(folder.join(me.to_string()), "test");
-        let persister = persister.expect("the directory is free").replaceable();
-        let listener = party().listen(&addresses[me]).await.expect("the port is free");
-        let peers = ends(addresses).iter().map(End::client).collect();
-        let server = Server::start(peers, me, persister.clone(), Some(200));
-        let raft = server.raft();
-        let services = server.services().with(raft.piece_service()).with(raft.rejoin_service());
-        RealServer {
-            listening: tokio::spawn(listener.serve_until_dropped(services)),
-            server,
-            persister,
-        }
-    }
-
-    /// Stops the server, but keeps the handles to it.
-    async fn stop(&mut self) {
-        self.listening.abort();
-        (&mut self.listening).await.expect_err("a listener serves forever");
-        self.server.kill();
-        self.persister.close().await;
+impl<T: Unreadable> DurableMachine for Counter<T> {
+    fn copy(&self) -> Option<Self> {
+        Some(self.clone())
     }
 }
 
@@ -114,16 +101,18 @@ fn large_requests_of_a_busy_task_are_not_mixed() {
 fn an_unreadable_output_makes_only_the_clerk_panic() {
     async fn call_both_editions<T: Unreadable>() {
         let (folder, addresses) = (tempfile::tempdir().expect("a folder"), addresses(1));
-        let mut real = RealServer::<Counter<T>>::start(folder.path(), &addresses, 0).await;
+        let start =
+            async || open::<Counter<T>>(folder.path(), &addresses, 0).await.expect("it opens");
+        let (server, running) = start().await;
         let mut clerk = Clerk::<Counter<T>>::new(&ends(&addresses));
         let call = AssertUnwindSafe(clerk.submit(Named(true)));
         assert!(call.catch_unwind().await.is_err(), "the call has returned");
         let (mut clerk, mut count) = (Clerk::<Counter<T>>::new(&ends(&addresses)), 0);
-        while real.persister.snapshot_size() == 0 {
+        while server.raft().persister().snapshot_size() == 0 {
             count = clerk.submit(Named(false)).await.0;
         }
-        real.stop().await;
-        let _real = RealServer::<Counter<T>>::start(folder.path(), &addresses, 0).await;
+        running.close().await;
+        let _restarted = start().await;
         assert_eq!(clerk.submit(Named(false)).await.0, count + 1);
 
         let peers = vec![party().end("unused:1").client()];
@@ -147,21 +136,63 @@ fn an_unreadable_output_makes_only_the_clerk_panic() {
     check::<serde_json::Value>("self-describing");
 }
 
+/// Starts a new group, and waits until it has committed a write.
+async fn start_group(folder: &Path, addresses: &[String]) -> Vec<RunningServer> {
+    let start = async |me| open::<Kv>(folder, addresses, me).await.expect("it opens").1;
+    let servers = join_all((0..SERVERS).map(start)).await;
+    KvClerk::new(&ends(addresses)).put("k", "v").await;
+    servers
+}
+
 /// The other servers keep their connections, and must nevertheless reach the new server.
 #[test]
 fn a_server_restarts_in_the_same_process() {
     run(async {
         let (folder, addresses) = (tempfile::tempdir().expect("a folder"), addresses(SERVERS));
-        let start = |me| RealServer::<Kv>::start(folder.path(), &addresses, me);
-        let mut servers = join_all((0..SERVERS).map(start)).await;
-        KvClerk::new(&ends(&addresses)).put("k", "v").await;
-        for (me, real) in servers.iter_mut().enumerate() {
-            real.stop().await;
-            *real = start(me).await;
+        let mut servers = start_group(folder.path(), &addresses).await;
+        for me in 0..SERVERS {
+            let old = servers.remove(0);
+            let _handle_that_outlives_the_server = old.raft().clone();
+            old.close().await;
+            let (new, running) = open::<Kv>(folder.path(), &addresses, me).await.expect("it opens");
+            servers.push(running);
             KvClerk::new(&ends(&addresses)).put("k", "v").await;
-            while real.server.rsm().inspect(|kv| kv.sessions().len()) < me + 2 {
+            while new.rsm().inspect(|kv| kv.sessions().len()) < me + 2 {
                 sleep_ms(10).await;
             }
         }
+        assert!(servers[0].failure().now_or_never().is_none(), "a healthy server has failed");
+        servers[0].raft().kill();
+        assert!(matches!(servers[0].failure().await, Failure::Stopped));
     });
+}
+
+#[test]
+fn the_directory_of_another_group_is_refused() {
+    run(async {
+        let [own, other] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+        let mut strangers = start_group(other.path(), &addresses(SERVERS)).await;
+        let addresses = addresses(SERVERS);
+        let mut servers = start_group(own.path(), &addresses).await;
+        join_all(servers.iter().chain(&strangers).map(|server| server.raft().founded())).await;
+        join_all([servers.remove(0).close(), strangers.remove(0).close()]).await;
+        let error = open::<Kv>(other.path(), &addresses, 0).await.err().expect("it is refused");
+        let is_mismatch =
+            matches!(error, OpenError::Mismatch { mismatch: Mismatch::Group { .. }, .. });
+        assert!(is_mismatch, "{error}");
+        open::<Kv>(own.path(), &addresses, 0)
+            .await
+            .expect("its own directory opens")
+            .1
+            .close()
+            .await;
+    });
+}
+
+#[tokio::test]
+#[should_panic(expected = "use `raft_durable::DurableRaft::open`")]
+async fn the_raft_of_the_lab_refuses_a_disk() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let persister = Persister::open(folder.path(), "test").expect("the directory is free");
+    Raft::make(vec![party().end("127.0.0.1:0").client()], 0, persister, apply_channel().0);
 }

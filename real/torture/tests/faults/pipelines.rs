@@ -8,16 +8,11 @@
 use std::{cell::Cell, collections::BTreeMap};
 
 use futures::future::{join, join_all};
-use kvraft::{
-    Kv,
-    kv::Command,
-    real_server::{KvFrontEnd, Store},
-};
+use kv_cluster::{AnyClerk, Command, KvClerk, KvFrontEnd, ShardClerk, Store};
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
-use shardkv::real_server::AnyClerk;
 
 use crate::{
-    clusters::{Cluster, SERVERS, Wiring, empty_disks, names, run, sleep_ms},
+    clusters::{SERVERS, Wiring, names, run, sleep_ms},
     redis::{RedisClient, lab_3_front_end, lab_4_front_end},
 };
 
@@ -140,11 +135,11 @@ async fn check_pipelines(
 fn pipelines_keep_their_order_in_lab_3() {
     for seed in 0..6 {
         run(async {
-            let cluster = Cluster::<Kv>::start(seed, None);
-            let (wiring, servers) = (&cluster.wiring, cluster.servers.iter());
-            let front_ends = servers.map(|server| lab_3_front_end(server, wiring.ends("s")));
-            let clerk = AnyClerk::Lab3(cluster.clerk());
-            check_pipelines((wiring, seed), &Vec::from_iter(front_ends), clerk).await;
+            let wiring = Wiring::new(seed);
+            let servers = wiring.start_real_kv();
+            let front_ends = servers.map(|server| lab_3_front_end(&server, wiring.ends("s")));
+            let clerk = AnyClerk::Lab3(KvClerk::new(&wiring.ends("s")));
+            check_pipelines((&wiring, seed), &front_ends, clerk).await;
         });
     }
 }
@@ -156,14 +151,15 @@ fn pipelines_keep_their_order_in_lab_4() {
         run(async {
             let wiring = Wiring::new(seed);
             let mut controller = wiring.start_shardctrler();
-            let servers = wiring.start_shardkv(1, "a", &empty_disks());
-            wiring.start_shardkv(2, "b", &empty_disks());
+            let servers = wiring.start_real_group(1, "a");
+            wiring.start_real_group(2, "b");
             controller.join(BTreeMap::from([(1, names("a"))])).await.expect("the gid is new");
             let front_ends = servers.iter().map(|server| {
                 lab_4_front_end(server, wiring.ends("controller"), wiring.make_end())
             });
             let front_ends = Vec::from_iter(front_ends);
-            let clerk = AnyClerk::Lab4(Box::new(wiring.shardkv_clerk()));
+            let clerk = ShardClerk::for_store(&wiring.ends("controller"), wiring.make_end());
+            let clerk = AnyClerk::Lab4(Box::new(clerk));
             let second_join = async {
                 sleep_ms(5000).await;
                 controller.join(BTreeMap::from([(2, names("b"))])).await.expect("the gid is new");

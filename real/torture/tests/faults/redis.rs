@@ -1,33 +1,50 @@
-//! The Redis front ends of Labs 3 and 4, and a client for them.
+//! The real servers of Labs 3 and 4 on a simulated network, their Redis front ends, and a client.
 
-use std::sync::Arc;
-
-use kvraft::{
-    KvServer,
-    real_server::{KvFrontEnd, KvStore, Store},
+use kv_cluster::{
+    KvFrontEnd, KvServer, KvStore, ShardStore, Store,
+    group::{Directory, GroupServer},
 };
 use labrpc::End;
 use raft::Persister;
-use shardkv::{
-    MakeEnd, ShardKvServer,
-    real_server::{Directory, ShardStore},
-};
+use shardctrler::Gid;
+use shardkv::MakeEnd;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, DuplexStream, duplex};
+
+use crate::clusters::{SERVERS, Wiring};
+
+impl Wiring {
+    /// Starts the real servers of Lab 3, which form the group `s`.
+    pub(crate) fn start_real_kv(&self) -> [KvServer; SERVERS] {
+        std::array::from_fn(|me| {
+            let server = KvServer::on_storage(self.peers("s", me), me, Persister::new(), None);
+            self.net.add_server(format!("s{me}"), server.services());
+            server
+        })
+    }
+
+    /// Starts a group of real servers of Lab 4.
+    pub(crate) fn start_real_group(&self, gid: Gid, group: &str) -> [GroupServer; SERVERS] {
+        std::array::from_fn(|me| {
+            let server = GroupServer::on_storage(self.place(gid, group, me, Persister::new()));
+            self.net.add_server(format!("{group}{me}"), server.services());
+            server
+        })
+    }
+}
 
 /// Returns the front end of a server of Lab 3, which forwards commands to `group`.
 pub(crate) fn lab_3_front_end(server: &KvServer, group: Vec<End>) -> KvFrontEnd {
-    let store = KvStore::new(server.raft().clone(), &Arc::new(server.services()), group);
-    KvFrontEnd::new(store, Persister::new())
+    KvFrontEnd::new(KvStore::new(server, group))
 }
 
 /// Returns the front end of a server of Lab 4.
 pub(crate) fn lab_4_front_end(
-    server: &ShardKvServer,
+    server: &GroupServer,
     controller: Vec<End>,
     make_end: MakeEnd,
 ) -> KvFrontEnd<ShardStore> {
     let store = ShardStore::new(server.clone(), Directory::with(make_end), controller);
-    KvFrontEnd::with_store(store, server.raft().clone(), Persister::new())
+    KvFrontEnd::with_store(store, server.raft().clone())
 }
 
 /// A connection to a front end, for commands whose replies have one line.

@@ -3,7 +3,8 @@
 
 use std::{any::type_name, marker::PhantomData, path::Path};
 
-use kvraft::{Rsm, StateMachine};
+use kvraft::StateMachine;
+use kvraft_durable::{DurableMachine, DurableRsm};
 use labgob::{DecodeError, Decoder, Tag};
 use labrpc::{Latency, Network};
 use raft::Persister;
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     clusters::{panics_during, sleep_ms},
     over_tcp::run,
-    unreadable_data::{Data, Holder, Nested, Shifted, Unreadable},
+    unreadable_types::{Data, Holder, Nested, Shifted, Unreadable},
 };
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -48,7 +49,6 @@ struct Bank<C, const SAME: u32 = 0>(u64, PhantomData<C>);
 
 impl<C: Data, const SAME: u32> StateMachine for Bank<C, SAME> {
     const ENTRY: Option<Tag> = Some(Tag::new("bank entry"));
-    const SAME_BYTES_AS: &[u32] = &[SAME];
     type Command = C;
     type Output = u64;
 
@@ -66,11 +66,21 @@ impl<C: Data, const SAME: u32> StateMachine for Bank<C, SAME> {
     }
 }
 
+impl<C: Data, const SAME: u32> DurableMachine for Bank<C, SAME> {
+    const SAME_BYTES_AS: &[u32] = &[SAME];
+}
+
+impl<T: Unreadable> DurableMachine for Holder<T> {}
+
 /// Starts a group of one server, and waits until it leads.
-async fn start<S: StateMachine>(persister: &Persister, limit: Option<usize>, machine: S) -> Rsm<S> {
+async fn start<S: DurableMachine>(
+    persister: &Persister,
+    limit: Option<usize>,
+    machine: S,
+) -> DurableRsm<S> {
     let peers = vec![Network::new(1, Latency::None).make_end("me").client()];
-    let rsm = Rsm::make(peers, 0, persister.clone(), limit, machine);
-    rsm.raft().watch_state().wait_for(|(_, leads)| *leads).await.expect("Raft is running");
+    let rsm = DurableRsm::on_storage(peers, 0, persister.clone(), limit, machine);
+    rsm.raft().lab().watch_state().wait_for(|(_, leads)| *leads).await.expect("Raft is running");
     rsm
 }
 
@@ -121,7 +131,7 @@ fn a_service_with_a_recursive_command_starts_again() {
     }
 }
 
-/// `Rsm::make` has no second state machine in which it could try a snapshot.
+/// `DurableRsm::on_storage` has no second state machine in which it could try a snapshot.
 #[test]
 fn the_first_snapshot_on_a_disk_is_tried_before_it_replaces_the_log() {
     fn check<T: Unreadable>() {

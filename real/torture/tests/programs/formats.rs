@@ -1,19 +1,17 @@
 //! Compares the layout of all stored and transmitted types with the layout that was recorded for
 //! the current version. `tests/stored-data/data` has one file per version.
 
-#[path = "../../../../../shardctrler/src/bin/ctrlerd/stored.rs"]
+#[path = "../../../kv-cluster/src/bin/ctrlerd/stored.rs"]
 mod ctrlerd;
 
 use std::{collections::BTreeMap, fs, path::Path};
 
+use kv_cluster::{
+    Command, Kv,
+    group::{self, Chunk, ChunkedTransport, ServerEnd, Shard, ShardKv, ShardPieceEnd, TransferEnd},
+};
 use kvraft::{
-    Kv, StateMachine,
-    kv::Command,
-    real_server::{
-        one_group::{StrangerServiceRequest, StrangerServiceResponse},
-        registration::{MembershipEnd, RegistryEnd},
-        status::StatusEnd,
-    },
+    StateMachine,
     service::ServiceEnd,
     session::{Request, Sessions},
 };
@@ -21,11 +19,12 @@ use labgob::layout;
 use labrpc::{ClientEnd, tcp::PROTOCOL};
 use raft::{RaftEnd, persister::FORMAT};
 use serde::de::DeserializeOwned;
-use shardctrler::{Gid, ShardCtrler};
-use shardkv::{
-    ServerEnd, Shard, ShardKv,
-    real_server::{Chunk, ChunkedTransport, ShardPieceEnd, TransferEnd},
+use server_process::{
+    one_group::{StrangerServiceRequest, StrangerServiceResponse},
+    registration::{MembershipEnd, RegistryEnd},
+    status::StatusEnd,
 };
+use shardctrler::{Gid, ShardCtrler};
 
 /// Describes the layout of all requests and replies that pass through an endpoint.
 trait MessageLayout {
@@ -36,6 +35,12 @@ impl<Req: DeserializeOwned, Resp: DeserializeOwned> MessageLayout for ClientEnd<
     fn layout() -> String {
         format!("{}{}", layout::<Req>(), layout::<Resp>())
     }
+}
+
+/// Returns the layouts of the private types of `raft-durable` whose names start with `prefix`.
+fn raft_layouts(prefix: &str) -> String {
+    let all = raft_durable::layouts().into_iter();
+    all.filter(|(name, _)| name.starts_with(prefix)).map(|(_, layout)| layout).collect()
 }
 
 /// The recorded services that no released program calls, and that servers no longer offer.
@@ -81,13 +86,13 @@ fn the_stored_types_match_the_format_version() {
         ("configurations", layout::<Vec<shardctrler::Config>>()),
     ];
     let groups = [
-        ("command of a group", layout::<shardkv::Command>()),
+        ("command of a group", layout::<group::Command>()),
         ("state of a group", layout::<ShardKv>()),
         ("shard on its way", layout::<Shard>()),
     ];
     let raft = [("raft", layout::<raft::ready::Head>()), ("entry", layout::<raft::log::Entry>())];
     let real_servers = [
-        ("note", raft::layouts::note()),
+        ("note", raft_layouts("Record")),
         ("command of ctrlerd", layout::<Request<ctrlerd::Command>>()),
         ("group IDs of ctrlerd", layout::<BTreeMap<Gid, u64>>()),
         ("group records of ctrlerd", layout::<ctrlerd::GroupRecords>()),
@@ -112,9 +117,9 @@ fn the_messages_match_the_protocol_version() {
         ("registry", RegistryEnd::layout()),
         ("membership", MembershipEnd::layout()),
         // The leader sends its log entries to the followers.
-        ("commands of a group", layout::<shardkv::Command>()),
+        ("commands of a group", layout::<group::Command>()),
         ("commands of ctrlerd", layout::<Request<ctrlerd::Command>>()),
-        ("rejoining", raft::layouts::rejoin_service()),
+        ("rejoining", raft_layouts("RejoinService")),
         ("chunks of a shard", ShardPieceEnd::layout()),
         ("contents of a chunk", layout::<Chunk>()),
         ("strangers", ClientEnd::<StrangerServiceRequest, StrangerServiceResponse>::layout()),

@@ -19,7 +19,7 @@ use tempfile::TempDir;
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// Returns a command for one of the programs. Cargo builds each program only with the tests of its
-/// own crate, which is why `make test-cluster` tests all those crates together.
+/// own crate, which is why `make test-cluster` tests the whole workspace.
 pub(crate) fn command_for_program(name: &str) -> Command {
     let path = Path::new(env!("CARGO_BIN_EXE_torture")).with_file_name(name);
     assert!(path.exists(), "{} is not built: run `make test-cluster`", path.display());

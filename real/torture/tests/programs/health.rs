@@ -159,7 +159,7 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
 fn the_example_systemd_unit_starts_a_server() {
     let host = random_loopback_host();
     let [folder, _] = create_two_authorities(&host);
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/examples/cluster");
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/examples/cluster");
     let unit = fs::read_to_string(examples.join("kvserver.service")).expect("an example");
     let line =
         unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/local/bin/kvserver "));

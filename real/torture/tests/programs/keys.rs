@@ -191,7 +191,7 @@ fn the_manual_lists_every_supported_redis_command() {
     let server = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let commands: Vec<Vec<redis::Value>> =
         cmd("COMMAND").query(&mut connect(&server.redis_address(0))).expect("a list");
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/src/real-cluster.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/real-cluster.md");
     let page = fs::read_to_string(page).expect("the manual is in the repository");
     for command in commands {
         let name: String = redis::from_redis_value(command[0].clone()).expect("a name");

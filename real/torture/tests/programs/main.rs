@@ -25,6 +25,7 @@ mod replaced_disks;
 mod slots;
 mod slow_network;
 mod strangers;
+mod tags;
 mod tools;
 mod unreachable_groups;
 mod untrusted_peers;

@@ -4,9 +4,9 @@
 
 use std::{fs, mem, path::Path};
 
-use kvraft::real_server::slot;
+use kv_cluster::{slot, stored_key};
 use redis::Commands;
-use shardkv::{key2shard, real_server::stored_key};
+use shardkv::key2shard;
 use tempfile::TempDir;
 
 use crate::harness::{

@@ -3,12 +3,9 @@
 
 use std::{collections::BTreeMap, fs, path::Path, process::Stdio};
 
-use kvraft::{
-    KvClerk,
-    real_server::{registration::RegistryServiceClient, text},
-};
+use kv_cluster::{AnyClerk, Command, KvClerk, ShardClerk, group::Directory, text};
 use labrpc::{End, tcp::Party};
-use shardkv::real_server::{AnyClerk, Directory};
+use server_process::registration::RegistryServiceClient;
 
 use crate::harness::{
     Group, Server, command_for_program, copy_directory, init, kvctl_output, random_loopback_host,
@@ -74,7 +71,7 @@ fn assert_all_keys_readable(release: &str, make_clerk: impl FnOnce(&Party) -> An
     runtime.block_on(async {
         let mut clerk = make_clerk(&Party::new("lab", "reader").expect("the names are valid"));
         for (key, value) in expected_key_values(release) {
-            let found = clerk.submit(kvraft::kv::Command::Get { key: key.clone() }).await;
+            let found = clerk.submit(Command::Get { key: key.clone() }).await;
             assert!(found == value, "{release}: {key} is {found:?}");
         }
     });
@@ -174,7 +171,7 @@ fn assert_lab_4_is_whole(release: &str, controller: &str) {
     assert_all_keys_readable(release, |party| {
         let ends: Vec<End> = controller.split(',').map(|address| party.end(address)).collect();
         let make_end = Directory::new(party.clone()).make_end();
-        AnyClerk::Lab4(Box::new(shardkv::Clerk::new(&ends, make_end)))
+        AnyClerk::Lab4(Box::new(ShardClerk::for_store(&ends, make_end)))
     });
 }
 

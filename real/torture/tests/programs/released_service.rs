@@ -6,7 +6,8 @@
 //! one of those, users lose their data too. The tags also contain the path
 //! `programs::released_service::Take`, so this module and that type must keep their names.
 
-use kvraft::{Server, StateMachine, session::Request};
+use kvraft::{StateMachine, session::Request};
+use kvraft_durable::{DurableMachine, DurableServer};
 use labgob::{DecodeError, Decoder};
 use labrpc::{Latency, Network};
 use raft::Persister;
@@ -42,14 +43,17 @@ impl StateMachine for TicketDispenser {
     }
 }
 
+impl DurableMachine for TicketDispenser {}
+
 #[tokio::test]
 async fn a_service_without_tags_keeps_its_state_and_its_sessions() {
     let folder = stored_data::unpack("4f94beab-tickets");
     let persister = Persister::open(folder.path().join("tickets"), "tickets");
     let persister = persister.expect("the directory opens").replaceable();
     let peers = vec![Network::new(1, Latency::None).make_end("me").client()];
-    let server = Server::<TicketDispenser>::start(peers, 0, persister.clone(), Some(1000));
-    let mut state = server.raft().watch_state();
+    let server =
+        DurableServer::<TicketDispenser>::on_storage(peers, 0, persister.clone(), Some(1000));
+    let mut state = server.raft().lab().watch_state();
     let elected = timeout(WAIT_MAX, state.wait_for(|(_, is_leader)| *is_leader)).await;
     assert!(elected.is_ok_and(|state| state.is_ok()), "the server does not become the leader");
     // The last request of client 1 is in the snapshot, and those of clients 2 and 3 are in the log.

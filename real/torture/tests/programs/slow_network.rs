@@ -10,10 +10,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kvraft::{KvClerk, kv::Command, real_server::slot};
+use kv_cluster::{Command, KvClerk, ShardClerk, group::Directory, slot, stored_key};
 use labrpc::{End, tcp::Party};
 use redis::Commands;
-use shardkv::real_server::{Directory, stored_key};
 
 use crate::harness::{
     Group, WAIT_MAX, kvctl_output, random_loopback_host, reconfigure_directly, wait_until,
@@ -198,8 +197,8 @@ fn a_large_value_does_not_time_out_on_a_slow_network() {
         let (mut clerk, value) = (KvClerk::new(&ends), "v".repeat(4 * MEGABYTE));
         let put = Command::Put { key: "k".into(), value: value.clone() };
         let both = async {
-            clerk.submit_any_size(put).await;
-            clerk.get("k").await
+            clerk.submit(put).await;
+            clerk.submit(Command::Get { key: "k".into() }).await
         };
         let found = tokio::time::timeout(Duration::from_secs(60), both).await;
         assert!(found.expect("the transfer makes steady progress") == value);
@@ -221,9 +220,9 @@ fn clerks_and_transfers_finish_if_replies_take_three_seconds() {
         let directory = Directory::new(Party::new("lab", "test").expect("the names are valid"));
         let addresses = lab.controller.addresses();
         let controller: Vec<End> = addresses.split(',').map(|one| directory.end(one)).collect();
-        let mut clerk = shardkv::Clerk::new(&controller, directory.make_end());
-        let key = stored_key("k", slot("k"));
-        let put = tokio::time::timeout(WAIT_MAX, clerk.put(&key, &value));
+        let mut clerk = ShardClerk::for_store(&controller, directory.make_end());
+        let put = Command::Put { key: stored_key("k", slot("k")), value: value.clone() };
+        let put = tokio::time::timeout(WAIT_MAX, clerk.submit(put));
         put.await.expect("the clerk gets its reply");
     });
     join(2, &lab.second.addresses());

@@ -135,7 +135,7 @@ impl Wiring {
 
     /// In every group, holds back the replies between the servers for this many milliseconds. The
     /// heartbeats still arrive, so the leaders stay in office but commit nothing.
-    #[cfg(feature = "servers")]
+    #[allow(dead_code, reason = "only the tests of the real servers call it")]
     pub(crate) async fn stall_ms(&self, milliseconds: u64) {
         let links = || self.raft_links.lock().expect("no panic");
         links().iter().for_each(|link| self.net.hold_replies(&link.name));
@@ -190,18 +190,17 @@ impl Wiring {
         shardctrler::Clerk::new(&self.ends("controller"))
     }
 
+    /// Returns the arguments for server `me` of a group of Lab 4B.
+    pub(crate) fn place(&self, gid: Gid, group: &str, me: usize, persister: Persister) -> Place {
+        let (peers, controller) = (self.peers(group, me), self.ends("controller"));
+        let (raft_state_bytes_max, make_end) = (Some(2000), self.make_end());
+        Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end }
+    }
+
     /// Starts a group of Lab 4B on these disks.
     pub(crate) fn start_shardkv(&self, gid: Gid, group: &str, disks: &Disks) -> Vec<ShardKvServer> {
         let start = |(me, name): (usize, &String)| {
-            let server = ShardKvServer::start(Place {
-                peers: self.peers(group, me),
-                me,
-                persister: disks[me].clone(),
-                raft_state_bytes_max: Some(2000),
-                gid,
-                controller: self.ends("controller"),
-                make_end: self.make_end(),
-            });
+            let server = ShardKvServer::start(self.place(gid, group, me, disks[me].clone()));
             self.net.add_server(&**name, server.services());
             server
         };

@@ -7,48 +7,12 @@ use kvraft::{NotLeader, Server, StateMachine, session};
 use kvraft1::group::{GroupClerk, Request};
 use labgob::{DEPTH_MAX, DecodeError, Decoder, Tag};
 use labrpc::Service;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use tarpc::{RequestName, context};
+use tarpc::context;
 
-use crate::clusters::{Cluster, SERVERS, Wiring, panics_during, run, sleep_ms, within_ms};
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) enum Shifted {
-    Early,
-    #[serde(skip)]
-    #[expect(dead_code, reason = "it exists only to shift the later variants")]
-    Local,
-    Read,
-    Clear,
-}
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Omitting {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    note: Option<u8>,
-}
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Nested(Option<Box<Nested>>);
-
-impl Nested {
-    pub(crate) fn with_depth(depth: usize) -> Self {
-        (0..depth).fold(Nested(None), |inner, _| Nested(Some(inner.into())))
-    }
-}
-
-/// Gives any value the name that an RPC needs.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Named<T>(pub(crate) T);
-
-impl<T> RequestName for Named<T> {
-    fn name(&self) -> &str {
-        "KVServer.Named"
-    }
-}
-
-pub(crate) trait Data: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {}
-impl<T: Clone + Serialize + DeserializeOwned + Send + Sync + 'static> Data for T {}
+use crate::{
+    clusters::{Cluster, SERVERS, Wiring, panics_during, run, sleep_ms, within_ms},
+    unreadable_types::{Counter, Data, Holder, Named, Nested, Omitting, Shifted, Unreadable},
+};
 
 /// A state machine that accepts any command of type `C`, and does nothing.
 struct Sink<C>(PhantomData<C>);
@@ -73,7 +37,7 @@ impl<C: Data> StateMachine for Sink<C> {
 }
 
 /// Asserts that `call` panics in the caller's task, with a message that contains each of `words`.
-pub(crate) async fn assert_panics<T>(words: &[&str], call: impl Future<Output = T>) {
+async fn assert_panics<T>(words: &[&str], call: impl Future<Output = T>) {
     let result = within_ms(5000, AssertUnwindSafe(call).catch_unwind()).await;
     let panic = result.expect("the call is still retrying").err().expect("the call has returned");
     let message = panic.downcast::<String>().expect("the panic has a formatted message");
@@ -112,63 +76,6 @@ fn an_unreadable_command_is_neither_sent_nor_logged() {
     assert_command_is_refused(deep, Some(deepest_allowed), &["Nested", "deeper"]);
 }
 
-/// Supplies a value that labgob cannot read back.
-pub(crate) trait Unreadable: Data {
-    fn value() -> Self;
-}
-
-impl Unreadable for Shifted {
-    fn value() -> Self {
-        Shifted::Read
-    }
-}
-
-impl Unreadable for Omitting {
-    fn value() -> Self {
-        Omitting { note: None }
-    }
-}
-
-impl Unreadable for Nested {
-    fn value() -> Self {
-        Nested::with_depth(DEPTH_MAX + 1)
-    }
-}
-
-impl Unreadable for serde_json::Value {
-    fn value() -> Self {
-        1.into()
-    }
-}
-
-/// A state machine whose snapshot contains an unreadable value. If the command is true, so does its
-/// output.
-pub(crate) struct Holder<T>(T);
-
-impl<T: Unreadable> Default for Holder<T> {
-    fn default() -> Self {
-        Holder(T::value())
-    }
-}
-
-impl<T: Unreadable> StateMachine for Holder<T> {
-    type Command = bool;
-    type Output = Option<T>;
-
-    fn apply(&mut self, wants_value: bool) -> Option<T> {
-        wants_value.then(T::value)
-    }
-
-    fn snapshot(&self, out: &mut Vec<u8>) {
-        labgob::encode_into(&self.0, out).expect("the state can be encoded");
-    }
-
-    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.0 = from.get()?;
-        Ok(())
-    }
-}
-
 #[test]
 fn an_unreadable_snapshot_does_not_replace_the_log() {
     fn check<T: Unreadable>() {
@@ -202,40 +109,6 @@ fn an_unreadable_output_makes_the_clerk_panic() {
     check::<Omitting>(&["Omitting", "skip_serializing_if"]);
     check::<Nested>(&["Nested", "deeper"]);
     check::<serde_json::Value>(&["Value", "self-describing"]);
-}
-
-/// A state machine that counts its commands, and whose snapshot is too large to be restored on
-/// trial. If the command is true, its output is unreadable.
-pub(crate) struct Counter<T>(u64, PhantomData<T>);
-
-impl<T> Default for Counter<T> {
-    fn default() -> Self {
-        Counter(0, PhantomData)
-    }
-}
-
-impl<T: Unreadable> StateMachine for Counter<T> {
-    type Command = Named<bool>;
-    type Output = (u64, Option<T>);
-
-    fn apply(&mut self, Named(wants_value): Named<bool>) -> Self::Output {
-        self.0 += 1;
-        (self.0, wants_value.then(T::value))
-    }
-
-    fn snapshot(&self, out: &mut Vec<u8>) {
-        labgob::encode_into(&(self.0, "x".repeat(100_000)), out).expect("it can be encoded");
-    }
-
-    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.0 = from.get::<(u64, String)>()?.0;
-        Ok(())
-    }
-
-    /// A server with a disk makes its snapshots from such a copy.
-    fn copy(&self) -> Option<Self> {
-        Some(Counter(self.0, PhantomData))
-    }
 }
 
 /// The session table holds the output when the snapshot is taken. After a restart from that

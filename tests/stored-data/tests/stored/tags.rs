@@ -1,31 +1,25 @@
 //! The type tags in data directories. **Never change a tag in this list**, because users' data
-//! contains these bytes. Add a new line for each new stored type.
+//! contains these bytes. Add a new line for each new stored type. The tags of the real store's map
+//! are in `real/torture/tests/programs/tags.rs`.
 
-use kvraft::{Kv, KvServer, StateMachine, session::ExactlyOnce};
+use kvraft::{KvServer, StateMachine, session::ExactlyOnce};
 use labgob::Tag;
 use labrpc::{Latency, Network};
-use raft::{Persister, log::Entry};
+use raft::Persister;
 use shardctrler::ShardCtrler;
 use shardkv::{SHARD, ShardKv};
+use stored_data::leading_tag;
 
 /// The tag of the part of Raft's saved state that is stored apart from the log entries.
 const RAFT_HEAD_TAG: u32 = 0x1fd7_5963;
 /// The tag of an entry of Raft's log.
 const RAFT_ENTRY_TAG: u32 = 0xf7ba_bb56;
-const KV_ENTRY_TAG: u32 = 0xa929_e68f;
-const KV_SESSIONS_TAG: u32 = 0xe853_dda9;
-const KV_VALUES_TAG: u32 = 0x8c37_c9e8;
 const CONTROLLER_ENTRY_TAG: u32 = 0x3d03_0e0a;
 const CONTROLLER_SESSIONS_TAG: u32 = 0x66d5_27d5;
 const CONTROLLER_CONFIGS_TAG: u32 = 0x2c5b_9342;
 const GROUP_ENTRY_TAG: u32 = 0x5f13_96ef;
 const GROUP_STATE_TAG: u32 = 0x3426_2f15;
 const SHARD_CONTENTS_TAG: u32 = 0x6f08_2225;
-
-/// Returns the tag in the first four bytes of `bytes`.
-fn leading_tag(bytes: &[u8]) -> u32 {
-    u32::from_le_bytes(*bytes.first_chunk().expect("a tag"))
-}
 
 /// Converts a tag to a number.
 fn tag_as_number(tag: Option<Tag>) -> Option<u32> {
@@ -52,8 +46,6 @@ async fn the_tags_in_a_log_are_unchanged() {
     let state = persister.raft_state();
     let record = &state.records[0];
     assert_eq!([leading_tag(&state.head), leading_tag(record)], [RAFT_HEAD_TAG, RAFT_ENTRY_TAG]);
-    let entry: Entry = Tag::new("raft::log::Entry").decode(record).expect("an entry");
-    assert_eq!(leading_tag(&entry.command), KV_ENTRY_TAG);
     server.kill();
     net.cleanup();
     assert_eq!(tag_as_number(ExactlyOnce::<ShardCtrler>::ENTRY), Some(CONTROLLER_ENTRY_TAG));
@@ -65,8 +57,6 @@ async fn the_tags_in_a_log_are_unchanged() {
 #[test]
 fn the_tags_in_snapshots_are_unchanged() {
     // The first tag is followed by one byte, the length of the empty session table.
-    let kv = snapshot(&ExactlyOnce::new(Kv::default()));
-    assert_eq!([leading_tag(&kv), leading_tag(&kv[5..])], [KV_SESSIONS_TAG, KV_VALUES_TAG]);
     let controller = snapshot(&ExactlyOnce::new(ShardCtrler::default()));
     assert_eq!(
         [leading_tag(&controller), leading_tag(&controller[5..])],

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use server_process::registration::{AddressChanges, Application};
 use serde::{Deserialize, Serialize};
+use server_process::registration::{AddressChanges, Application};
 use shardctrler::{ConfigNum, Gid};
 
 /// The commands of Lab 4A in their original order, followed by our own. Clerks, and logs in data

@@ -2,7 +2,8 @@
 
 use std::{fs, path::Path, time::Instant};
 
-use kvraft::{KvClerk, real_server::status::ask};
+use kvraft::KvClerk;
+use server_process::status::ask;
 use torture::servers::ServerGroup;
 
 /// The number of clients that fill the store.

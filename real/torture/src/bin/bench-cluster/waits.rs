@@ -13,10 +13,8 @@ use std::{
 };
 
 use anyhow::{Context, ensure};
-use kvraft::{
-    KvClerk,
-    real_server::status::{ServerStatus, ask},
-};
+use kvraft::KvClerk;
+use server_process::status::{ServerStatus, ask};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,

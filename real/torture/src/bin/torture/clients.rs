@@ -8,14 +8,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kvraft::kv::Command;
+use kv_cluster::{AnyClerk, Command};
 use linearizability::{
     Operation, Stamps,
     kv::{Input, Op},
 };
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use redis_protocol::resp2::types::BytesFrame;
-use shardkv::real_server::AnyClerk;
 use torture::commands::Request;
 
 use crate::cluster::Connections;

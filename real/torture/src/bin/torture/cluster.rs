@@ -2,10 +2,9 @@
 
 use std::{collections::HashMap, path::Path, sync::Arc, time::Instant};
 
-use kvraft::KvClerk;
+use kv_cluster::{AnyClerk, KvClerk, ShardClerk};
 use labrpc::End;
 use shardctrler::Gid;
-use shardkv::real_server::AnyClerk;
 use torture::{ports::reserve_address, proxies::Proxies, servers::ServerGroup};
 
 use crate::{clients::HistoryRecorder, clock, nemesis::Nemesis};
@@ -97,7 +96,7 @@ impl Connections {
             Connections::Lab4(controller, known) => {
                 let known = known.clone();
                 let make_end = Arc::new(move |address: &str| known[address].clone());
-                AnyClerk::Lab4(Box::new(shardkv::Clerk::new(controller, make_end)))
+                AnyClerk::Lab4(Box::new(ShardClerk::for_store(controller, make_end)))
             }
         }
     }

@@ -6,12 +6,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kvraft::kv::Command;
+use kv_cluster::{AnyClerk, Command, slot, stored_key};
 use shardctrler::Clerk;
-use shardkv::{
-    key2shard,
-    real_server::{AnyClerk, stored_key},
-};
+use shardkv::key2shard;
 use tokio::sync::Mutex;
 use torture::proxies::Proxies;
 
@@ -96,7 +93,7 @@ impl LargeShardMover {
 
     /// Moves the large shard to another group. If no other group has joined, waits until one has.
     async fn move_shard_to_other_group(&mut self) -> anyhow::Result<()> {
-        let shard = key2shard(&stored_key(&key_name(0), kvraft::real_server::slot(&key_name(0))));
+        let shard = key2shard(&stored_key(&key_name(0), slot(&key_name(0))));
         while !self.is_run_over() {
             let config = self.controller.newest().await;
             if let Some(gid) = config.groups.keys().find(|gid| **gid != config.shards[shard]) {
