@@ -6,7 +6,7 @@
 //! through each layer of the stack together, and the state of 1,024 calls no longer fits into the
 //! CPU cache, so following pointers costs about twice as much. The bytes of memory per call
 //! therefore matter more than the number of instructions. Use
-//! `tests/real-servers/openraft-bench/examples/counted.rs` to count them.
+//! `real/openraft-bench/examples/counted.rs` to count them.
 
 mod group;
 

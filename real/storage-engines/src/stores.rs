@@ -4,7 +4,7 @@ use std::{ops::Range, path::Path};
 
 use bytes::Bytes;
 use fjall::{Database as FjallDatabase, Keyspace, KeyspaceCreateOptions, PersistMode};
-use raft::{Persister, persister::Change};
+use raft_storage::persister::{Change, Persister};
 use redb::{Database, ReadableTable, TableDefinition};
 
 /// The operations that Raft needs from its storage.
