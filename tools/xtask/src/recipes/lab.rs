@@ -68,9 +68,10 @@ pub(super) fn test_options(request: &MakeInvocation) -> Result<Vec<OsString>> {
 }
 
 /// Returns whether the request may select tests that the user has written, which are in the
-/// separate suite `MY_TESTS_SUITE`.
+/// separate suite `MY_TESTS_SUITE`. Those cannot run with `DISK=1`.
 pub(super) fn needs_my_tests_suite(request: &MakeInvocation) -> bool {
-    request.has_arg("--extra") || course::is_my_test(&request.variable_text("TEST"))
+    let is_named = course::is_my_test(&request.variable_text("TEST"));
+    (request.has_arg("--extra") || is_named) && !request.is_on("DISK")
 }
 
 /// Builds what the tests of a part need, and returns `lab test` with all its options.

@@ -19,11 +19,11 @@ use super::{
     all_suite_and_extra_programs,
     lab::{needs_my_tests_suite, test_options, test_patterns},
     playable_suite_and_extra_programs,
-    real_servers::REAL_SERVER_CARGO_FEATURES,
+    real_servers::LIBRARY_FEATURES_FLAG,
     teaching::{SLOW_STAFF_TESTS, slow_test_command},
 };
 use crate::{
-    build::{BuildConfiguration, DISK_FEATURES, refuse_replacements, requested_crate_replacements},
+    build::{BuildConfiguration, refuse_replacements, requested_crate_replacements},
     process::{
         CommandRunExt, Failure, Result, is_installed, print, print_to_stderr, require_success,
         start_failure,
@@ -222,49 +222,50 @@ pub(crate) fn lint_alternative_solutions(request: &MakeInvocation) -> Result {
         .replace_process()
 }
 
+/// Returns the labs' workspace and, except in a handout, that of the real programs. Each comes with
+/// the cargo flags that select all its code.
+fn workspaces(request: &MakeInvocation) -> Result<Vec<(BuildConfiguration, Vec<&'static str>)>> {
+    let (labs, flags) =
+        (BuildConfiguration::without_replacements(request)?, ["--workspace", "--quiet"]);
+    if !Path::new(REAL_PROGRAMS_FOLDER).is_dir() {
+        return Ok(vec![(labs, flags.into())]);
+    }
+    let real = BuildConfiguration::of_real_programs(request)?;
+    Ok(vec![(labs, [&flags[..], &[LIBRARY_FEATURES_FLAG]].concat()), (real, flags.into())])
+}
+
 /// Implements `make verify`: checks formatting, lints and documentation.
 pub(crate) fn verify(request: &MakeInvocation) -> Result {
-    let build = BuildConfiguration::without_replacements(request)?;
-    let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
-    flags.extend(
-        Path::new(REAL_PROGRAMS_FOLDER)
-            .is_dir()
-            .then(|| format!("--features={REAL_SERVER_CARGO_FEATURES},{DISK_FEATURES}")),
-    );
+    const DENY_WARNINGS: [&str; 3] = ["--", "-D", "warnings"];
+    let workspaces = workspaces(request)?;
     print_to_stderr("Checking the formatting");
-    build.cargo_command("fmt").args(["--all", "--check"]).run()?;
+    for (build, _) in &workspaces {
+        build.cargo_command("fmt").args(["--all", "--check"]).run()?;
+    }
     print_to_stderr("Checking the lints");
-    build
-        .cargo_command("clippy")
-        .args(&flags)
-        .args(["--all-targets", "--", "-D", "warnings"])
-        .run()?;
+    for (build, flags) in &workspaces {
+        build.cargo_command("clippy").args(flags).arg("--all-targets").args(DENY_WARNINGS).run()?;
+    }
     // `--all-targets` leaves out the tests that `cargo test` does not run by default.
     if Path::new(STAFF_TOOLS_FOLDER).is_dir() {
+        let (labs, flags) = &workspaces[0];
         let tests = SLOW_STAFF_TESTS.map(|name| format_option("test", name));
-        build
-            .cargo_command("clippy")
-            .args(&flags)
-            .args(tests)
-            .args(["--", "-D", "warnings"])
-            .run()?;
+        labs.cargo_command("clippy").args(flags).args(tests).args(DENY_WARNINGS).run()?;
     }
     print_to_stderr("Checking the documentation");
-    build
-        .cargo_command("doc")
-        .args(&flags)
-        .arg("--no-deps")
-        .env("RUSTDOCFLAGS", "-D warnings")
-        .replace_process()
+    workspaces.iter().try_for_each(|(build, flags)| {
+        let mut cargo = build.cargo_command("doc");
+        cargo.args(flags).arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings").run()
+    })
 }
 
 /// Implements `make fix`: applies the fixes of clippy and rustfmt.
 pub(crate) fn fix(request: &MakeInvocation) -> Result {
-    let build = BuildConfiguration::without_replacements(request)?;
-    let flags =
-        ["--workspace", "--all-targets", "--fix", "--allow-dirty", "--allow-staged", "--quiet"];
-    build.cargo_command("clippy").args(flags).run()?;
-    build.cargo_command("fmt").arg("--all").replace_process()
+    workspaces(request)?.iter().try_for_each(|(build, flags)| {
+        let fixes = ["--all-targets", "--fix", "--allow-dirty", "--allow-staged"];
+        build.cargo_command("clippy").args(flags).args(fixes).run()?;
+        build.cargo_command("fmt").arg("--all").run()
+    })
 }
 
 /// Implements `make bench`: measures RPCs, commits per second, and the cost of long logs.

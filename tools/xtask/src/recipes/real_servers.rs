@@ -1,6 +1,6 @@
 //! The targets for the real servers, which talk over TCP and store their data on disk.
 
-use xtask::exit;
+use xtask::{exit, targets::REAL_PROGRAMS_FOLDER};
 
 use crate::{
     build::{BuildConfiguration, refuse_replacements},
@@ -8,21 +8,23 @@ use crate::{
     request::{MakeInvocation, format_option},
 };
 
-/// The cargo features that enable the real servers and their tests. They are off when the labs'
-/// tests are built.
-pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
-    "torture/end-to-end,kvraft/read-index,shardkv/programs,labs-as-libraries/servers";
-/// The cargo flag that enables the features with which the real servers are built for fault
-/// injection and benchmarks.
-const TORTURE_FEATURES_FLAG: &str = "--features=torture/real,kvraft/read-index";
+/// The cargo flag that enables TCP and disks in the libraries of the labs' workspace.
+pub(super) const LIBRARY_FEATURES_FLAG: &str = "--features=labrpc/tcp,raft-storage/faults";
+
+/// Prepares a build of the real programs that puts them beside those of the labs, for example into
+/// `target/release`.
+fn build_for_users(request: &MakeInvocation) -> Result<BuildConfiguration> {
+    let build = BuildConfiguration::of_real_programs(request)?;
+    Ok(build.in_target_dir(build.target_dir.parent().expect("it is in `target`").into()))
+}
 
 /// Implements `make cluster`: starts real servers on this machine.
 pub(crate) fn start_cluster(request: &MakeInvocation) -> Result {
     let names = ["kvserver", "ctrlerd", "shardserver", "kvctl"];
-    let flags = ["--release", "--features=shardkv/programs,kvraft/read-index"];
-    let mut kvctl = BuildConfiguration::without_replacements(request)?
-        .build_programs_with_flags(&names, &flags)?
-        .command("kvctl");
+    // These two packages would compile the faults for tests into the servers.
+    let flags = ["--release", "--exclude=torture", "--exclude=disk-suites"];
+    let mut kvctl =
+        build_for_users(request)?.build_programs_with_flags(&names, &flags)?.command("kvctl");
     kvctl.arg("cluster").args(request.variables_as_options(&["LAB", "DATA"])).replace_process()
 }
 
@@ -33,8 +35,8 @@ pub(crate) fn torture(request: &MakeInvocation) -> Result {
     } else {
         &["torture", "kvserver"]
     };
-    let build = BuildConfiguration::without_replacements(request)?;
-    let programs = build.build_programs_with_flags(names, &[TORTURE_FEATURES_FLAG])?;
+    let build = build_for_users(request)?;
+    let programs = build.build_programs_with_flags(names, &[])?;
     let mut torture = programs.command("torture");
     torture.args([
         format_option("programs", &programs.folder),
@@ -51,11 +53,9 @@ pub(crate) fn benchmark_against_etcd(request: &MakeInvocation) -> Result {
     if !is_installed("etcd") {
         return Err(Failure::usage_error("etcd is missing; fix: sudo apt install etcd-server"));
     }
-    let build = BuildConfiguration::without_replacements(request)?;
-    let programs = build.build_programs_with_flags(
-        &["bench-cluster", "kvserver"],
-        &["--release", TORTURE_FEATURES_FLAG],
-    )?;
+    let build = build_for_users(request)?;
+    let programs =
+        build.build_programs_with_flags(&["bench-cluster", "kvserver"], &["--release"])?;
     let mut bench = programs.command("bench-cluster");
     bench.arg(format_option("server", programs.folder.join("kvserver")));
     bench
@@ -64,57 +64,48 @@ pub(crate) fn benchmark_against_etcd(request: &MakeInvocation) -> Result {
         .replace_process()
 }
 
-/// Implements `make test-cluster`: tests the real servers and their storage.
+/// Implements `make test-cluster`: tests the real servers, their transport and their storage.
+/// Without `TEST`, it ends with one run of the official tests on simulated disks.
 pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
-    let build = BuildConfiguration::without_replacements(request)?;
-    // Test all packages in one cargo call, because each different set of features would recompile
-    // the dependencies.
-    let tests = || {
-        let mut cargo = build.cargo_command("test");
-        let packages = [
-            "labrpc",
-            "raft-storage",
-            "raft",
-            "redis-front-end",
-            "kvraft",
-            "shardctrler",
-            "shardkv",
-            "torture",
-            "labs-as-libraries",
-        ];
-        cargo
-            .args(packages.map(|name| format_option("package", name)))
-            .arg(format_option("features", REAL_SERVER_CARGO_FEATURES));
-        cargo
-            .args([
-                "--lib",
-                "--test=tcp",
-                "--test=programs",
-                "--test=faults",
-                "--test=some_seconds",
-                "--bin=ctrlerd",
-                "--no-fail-fast",
-                "--",
-            ])
-            .args(request.get("TEST"));
-        cargo
+    let labs = BuildConfiguration::without_replacements(request)?;
+    let real = BuildConfiguration::of_real_programs(request)?;
+    let libraries = [
+        "--package=labrpc",
+        "--package=raft-storage",
+        LIBRARY_FEATURES_FLAG,
+        "--lib",
+        "--test=tcp",
+    ];
+    let tests = |option: &str| {
+        [(&labs, &libraries[..]), (&real, &["--workspace"])].map(|(build, flags)| {
+            let mut cargo = build.cargo_command("test");
+            cargo.args(flags).args(["--no-fail-fast", "--", option]).args(request.get("TEST"));
+            cargo
+        })
     };
-    if let Some(test) = request.get("TEST")
-        && !String::from_utf8_lossy(&tests().arg("--list").build_output()?).contains(": test")
-    {
-        return Err(Failure::new(
-            exit::NOTHING_MATCHED,
-            format!("no test has {} in its name", test.display()),
-        ));
+    if let Some(test) = request.get("TEST") {
+        let lists = tests("--list").map(|mut cargo| cargo.build_output());
+        let names = lists.into_iter().collect::<Result<Vec<_>>>()?.concat();
+        if !String::from_utf8_lossy(&names).contains(": test") {
+            let message = format!("no test has {} in its name", test.display());
+            return Err(Failure::new(exit::NOTHING_MATCHED, message));
+        }
     }
-    tests().arg("--quiet").replace_process()
+    let [of_libraries, of_real] = tests("--quiet").map(|mut cargo| cargo.run());
+    let result = of_libraries.and(of_real);
+    if request.get("TEST").is_some() {
+        return result;
+    }
+    let on_disks = request.with_settings(&["DISK=1", "RUNS=1", "ARGS=--format=summary"]);
+    result.and(on_disks.run_targets(&["test-2", "test-3", "test-4"]))
 }
 
-/// Implements `make test-disk`: tests the on-disk storage.
+/// Implements `make test-disk`: tests the on-disk storage, and Raft on it.
 pub(crate) fn test_disk(request: &MakeInvocation) -> Result {
-    let mut cargo = BuildConfiguration::without_replacements(request)?.cargo_command("test");
-    cargo.args(["--package=raft-storage", "--package=raft", "--features=raft/faults"]);
-    cargo.args(["--", "--quiet"]).replace_process()
+    let mut storage = BuildConfiguration::without_replacements(request)?.cargo_command("test");
+    storage.args(["--package=raft-storage", "--features=faults", "--", "--quiet"]).run()?;
+    let mut raft = BuildConfiguration::of_real_programs(request)?.cargo_command("test");
+    raft.args(["--package=raft-durable", "--", "--quiet"]).replace_process()
 }
 
 /// Implements `make check-disks`: runs the labs' tests on simulated disks.
@@ -148,7 +139,7 @@ fn run_benchmark_in_separate_workspace(
     cargo.env("CARGO_TARGET_DIR", build.target_dir.join(target_name));
     cargo.args([
         "--release",
-        &format!("--manifest-path=tests/real-servers/{name}/Cargo.toml"),
+        &format!("--manifest-path={REAL_PROGRAMS_FOLDER}/{name}/Cargo.toml"),
         "--",
     ]);
     cargo.args(&request.args).replace_process()
