@@ -38,7 +38,7 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: ${{ matrix.name }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}
+          key: ${{ matrix.name }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'real/Cargo.lock', 'rust-toolchain.toml') }}
       - run: rustup toolchain install
       # Ubuntu denies namespaces to ordinary users, and the grader's sandbox needs them.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
@@ -53,7 +53,7 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: macos-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}
+          key: macos-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'real/Cargo.lock', 'rust-toolchain.toml') }}
       - run: rustup toolchain install
       - run: make doctor
       - run: make test-2A RAFT=classic HABITS=standard-clocks CHECK=1

@@ -2,8 +2,8 @@
 FROM rust:1.95.0-slim AS build
 COPY . /labs
 WORKDIR /labs
-RUN cargo build --locked --release --workspace --features shardkv/programs,kvraft/read-index \
-    --bin kvserver --bin ctrlerd --bin shardserver --bin kvctl
+RUN cargo build --locked --release --manifest-path real/Cargo.toml --target-dir target \
+    --package kv-cluster
 
 FROM debian:stable-slim
 COPY --from=build /labs/target/release/kvserver /labs/target/release/ctrlerd \
