@@ -25,10 +25,10 @@ pub struct KvStore {
 
 impl KvStore {
     /// Creates the store of `server`. `group` holds an endpoint for each server of its group, in the
-    /// order of Raft's peers.
-    pub fn new(server: &KvServer, group: Vec<End>) -> KvStore {
-        let raft = server.raft().clone();
-        let (local, me) = (End::local(Arc::new(server.services())), raft.server_id());
+    /// order of Raft's peers. `reporter` describes this server to clients that ask for the leader.
+    pub fn new(server: &KvServer, reporter: &StatusReporter, group: Vec<End>) -> KvStore {
+        let (raft, services) = (server.raft().clone(), server.services().with(reporter.service()));
+        let (local, me) = (End::local(Arc::new(services)), raft.server_id());
         let verified = |(server, end): (ServerId, &End)| {
             if server == me {
                 return local.clone();
@@ -96,9 +96,10 @@ impl<S: Store> Clone for KvFrontEnd<S> {
 }
 
 impl KvFrontEnd {
-    /// Creates the front end of a server of Lab 3.
-    pub fn new(store: KvStore) -> KvFrontEnd {
-        let raft = store.raft.clone();
+    /// Creates the front end of a server of Lab 3. See [`KvStore::new`] for `group`.
+    pub fn new(server: &KvServer, group: Vec<End>) -> KvFrontEnd {
+        let raft = server.raft().clone();
+        let store = KvStore::new(server, &StatusReporter::unnamed(raft.clone()), group);
         KvFrontEnd::with_store(store, raft)
     }
 }
@@ -150,8 +151,8 @@ mod tests {
             let net = Network::new(1, Latency::None);
             let peers = (0..servers).map(|id: usize| net.make_end(id).client()).collect();
             let server = KvServer::on_storage(peers, 0, Persister::new(), None);
-            let store = KvStore::new(&server, Vec::new());
             let raft = server.raft();
+            let store = KvStore::new(&server, &StatusReporter::unnamed(raft.clone()), Vec::new());
             tokio::time::sleep(Duration::from_secs(5)).await;
             assert_eq!(store.leader_term(0), leads.then(|| raft.get_state().0), "one of {servers}");
             raft.kill();

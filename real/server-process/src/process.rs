@@ -133,7 +133,7 @@ impl ServerProcess {
     }
 
     /// Returns the source of this server's status reports.
-    fn status_reporter(&self, raft: &DurableRaft) -> StatusReporter {
+    pub fn status_reporter(&self, raft: &DurableRaft) -> StatusReporter {
         StatusReporter {
             name: self.name.clone(),
             raft: raft.clone(),

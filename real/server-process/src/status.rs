@@ -111,7 +111,7 @@ impl StatusReporter {
     }
 
     /// Returns the RPC service through which others request the status.
-    pub(crate) fn service(&self) -> Service {
+    pub fn service(&self) -> Service {
         let reporter = self.clone();
         Service::new("StatusService", move |ctx, request| {
             reporter.clone().serve().serve(ctx, request)

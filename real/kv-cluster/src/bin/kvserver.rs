@@ -26,6 +26,7 @@ async fn run(Arguments { settings, log_bytes_max }: Arguments) -> anyhow::Result
     let mut process = ServerProcess::take(settings, "kv").await?;
     let (peers, me, persister) = process.raft_arguments();
     let server = KvServer::on_storage(peers, me, persister, Some(log_bytes_max));
-    process.open_redis(server.raft(), KvStore::new(&server, process.peers.clone()))?;
+    let reporter = process.status_reporter(server.raft());
+    process.open_redis(server.raft(), KvStore::new(&server, &reporter, process.peers.clone()))?;
     process.serve(server.services(), server.raft()).await
 }

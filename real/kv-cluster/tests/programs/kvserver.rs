@@ -289,7 +289,8 @@ async fn the_settings_take_effect() {
     let (peers, me, _) = process.raft_arguments();
     // A server on the labs' storage needs no founding.
     let server = KvServer::on_storage(peers, me, Persister::new(), None);
-    let store = KvStore::new(&server, process.peers.clone());
+    let store =
+        KvStore::new(&server, &process.status_reporter(server.raft()), process.peers.clone());
     process.open_redis(server.raft(), store).expect("its port is open");
     let (end, raft) = (process.peers[me].clone(), server.raft().clone());
     tokio::spawn(async move { process.serve(labrpc::Server::new(), &raft).await });

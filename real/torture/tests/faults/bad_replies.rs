@@ -4,7 +4,10 @@
 use std::{collections::BTreeMap, future::ready, sync::Arc};
 
 use futures::FutureExt;
-use kv_cluster::group::{GroupServer, Registration};
+use kv_cluster::{
+    KvFrontEnd,
+    group::{GroupServer, Registration},
+};
 use kvraft::{service::Reply, session::Request};
 use labrpc::{End, Server, Service};
 use raft::Persister;
@@ -13,7 +16,7 @@ use shardkv::{MakeEnd, Place};
 
 use crate::{
     clusters::{SERVERS, Wiring, names, panics_during, run, sleep_ms},
-    redis::{RedisClient, lab_3_front_end, lab_4_front_end},
+    redis::{RedisClient, lab_4_front_end},
 };
 
 /// Returns an endpoint whose replies are treated like those that arrive over TCP.
@@ -55,7 +58,7 @@ fn a_follower_of_lab_3_survives_an_undecodable_reply_to_a_forwarded_command() {
         }
         let follower = servers.iter().find(|server| !server.raft().get_state().1);
         let group = [vec![garbling_peer(); SERVERS], wiring.ends("s")].concat();
-        let front_end = lab_3_front_end(follower.expect("only one server leads"), group);
+        let front_end = KvFrontEnd::new(follower.expect("only one server leads"), group);
         assert_eq!(RedisClient::connect(&front_end).call("STRLEN k").await, ":0");
     });
 }
@@ -99,7 +102,8 @@ fn an_undecodable_shard_is_fetched_from_the_next_server() {
         let mut controller = wiring.start_shardctrler();
         wiring.start_real_group(2, "b");
         controller.join(BTreeMap::from([(2, names("b"))])).await.expect("the gid is new");
-        wiring.shardkv_clerk().put("k", "~~~~~~~~").await;
+        let put = kv_cluster::Command::Put { key: "k".into(), value: "~~~~~~~~".into() };
+        wiring.real_shard_clerk().submit(put).await;
         let (direct, make_end) = (wiring.end("b0"), wiring.make_end());
         let relay = Service::elsewhere(move |service, request| {
             let call = direct.forward(&format!("{service}.relayed"), request);
@@ -117,6 +121,7 @@ fn an_undecodable_shard_is_fetched_from_the_next_server() {
         start_single_server(&wiring, wiring.ends("controller"), Arc::new(make_end));
         controller.join(BTreeMap::from([(1, vec!["alone".into()])])).await.expect("the gid is new");
         controller.leave(&[2]).await.expect("the group has joined");
-        assert_eq!(wiring.shardkv_clerk().get("k").await, "~~~~~~~~");
+        let get = kv_cluster::Command::Get { key: "k".into() };
+        assert_eq!(wiring.real_shard_clerk().submit(get).await, "~~~~~~~~");
     });
 }

@@ -8,12 +8,12 @@
 use std::{cell::Cell, collections::BTreeMap};
 
 use futures::future::{join, join_all};
-use kv_cluster::{AnyClerk, Command, KvClerk, KvFrontEnd, ShardClerk, Store};
+use kv_cluster::{AnyClerk, Command, KvClerk, KvFrontEnd, Store};
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use crate::{
     clusters::{SERVERS, Wiring, names, run, sleep_ms},
-    redis::{RedisClient, lab_3_front_end, lab_4_front_end},
+    redis::{RedisClient, lab_4_front_end},
 };
 
 const KEYS: [&str; 3] = ["a", "b", "c"];
@@ -137,7 +137,7 @@ fn pipelines_keep_their_order_in_lab_3() {
         run(async {
             let wiring = Wiring::new(seed);
             let servers = wiring.start_real_kv();
-            let front_ends = servers.map(|server| lab_3_front_end(&server, wiring.ends("s")));
+            let front_ends = servers.map(|server| KvFrontEnd::new(&server, wiring.ends("s")));
             let clerk = AnyClerk::Lab3(KvClerk::new(&wiring.ends("s")));
             check_pipelines((&wiring, seed), &front_ends, clerk).await;
         });
@@ -158,8 +158,7 @@ fn pipelines_keep_their_order_in_lab_4() {
                 lab_4_front_end(server, wiring.ends("controller"), wiring.make_end())
             });
             let front_ends = Vec::from_iter(front_ends);
-            let clerk = ShardClerk::for_store(&wiring.ends("controller"), wiring.make_end());
-            let clerk = AnyClerk::Lab4(Box::new(clerk));
+            let clerk = AnyClerk::Lab4(Box::new(wiring.real_shard_clerk()));
             let second_join = async {
                 sleep_ms(5000).await;
                 controller.join(BTreeMap::from([(2, names("b"))])).await.expect("the gid is new");

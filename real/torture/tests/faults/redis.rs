@@ -1,7 +1,7 @@
 //! The real servers of Labs 3 and 4 on a simulated network, their Redis front ends, and a client.
 
 use kv_cluster::{
-    KvFrontEnd, KvServer, KvStore, ShardStore, Store,
+    KvFrontEnd, KvServer, ShardClerk, ShardStore, Store,
     group::{Directory, GroupServer},
 };
 use labrpc::End;
@@ -30,11 +30,10 @@ impl Wiring {
             server
         })
     }
-}
 
-/// Returns the front end of a server of Lab 3, which forwards commands to `group`.
-pub(crate) fn lab_3_front_end(server: &KvServer, group: Vec<End>) -> KvFrontEnd {
-    KvFrontEnd::new(KvStore::new(server, group))
+    pub(crate) fn real_shard_clerk(&self) -> ShardClerk {
+        ShardClerk::for_store(&self.ends("controller"), self.make_end())
+    }
 }
 
 /// Returns the front end of a server of Lab 4.

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use kv_cluster::{KvFrontEnd, KvStore};
+use kv_cluster::KvFrontEnd;
 use linearizability::kv::{Input, Op};
 use simulator::{Case, Lock, Reliability::Reliable, Sim, cases};
 use tokio::{
@@ -107,8 +107,7 @@ impl RedisFrontEnds {
     fn start_front_end(&self, i: usize) {
         let (server, (_, group)) =
             (self.cfg.server(i), self.cfg.allocate_clerk_endpoints(&self.cfg.all_server_ids()));
-        let store = KvStore::new(&server.0, group);
-        self.open.lock()[i] = Some((KvFrontEnd::new(store), JoinSet::new()));
+        self.open.lock()[i] = Some((KvFrontEnd::new(&server.0, group), JoinSet::new()));
     }
 
     /// Crashes a random server, or cuts it off from the other servers.
