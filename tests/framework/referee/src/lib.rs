@@ -360,13 +360,14 @@ impl Referee {
         contents: &dyn Contents,
         at: Duration,
     ) -> Option<Violation> {
-        if self.raft_crate.is_some_and(|raft| contents.crate_name().is_some_and(|own| own != raft))
-        {
+        // The crate `raft_durable` sends Raft's snapshots and large entries in its own requests.
+        let origin = contents.crate_name().map(|name| name.trim_end_matches("_durable"));
+        if self.raft_crate.is_some_and(|raft| origin.is_some_and(|origin| origin != raft)) {
             self.service_calls.insert(call);
             return None;
         }
         let request = messages::read_request(contents, &mut self.names);
-        self.raft_crate = self.raft_crate.or_else(|| request.as_ref().and(contents.crate_name()));
+        self.raft_crate = self.raft_crate.or(request.as_ref().and(origin));
         let may_lead = self.group.servers[from].campaign.term > 0;
         self.coverage.note_request((request.as_ref(), may_lead), contents, &mut self.names);
         let sent = Call {
