@@ -1,5 +1,7 @@
 //! Runs the tests of Lab 3 on the real [`KvServer`], and tests its Redis front end.
 
+#![warn(clippy::disallowed_methods)]
+
 #[path = "../../../../../tests/suites/kvraft-suite/src/inside/mod.rs"]
 mod inside;
 mod redis;
