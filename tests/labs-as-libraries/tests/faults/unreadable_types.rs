@@ -20,7 +20,7 @@ pub(crate) enum Shifted {
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Omitting {
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    note: Option<u8>,
+    pub(crate) note: Option<u8>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]

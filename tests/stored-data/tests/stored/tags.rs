@@ -49,7 +49,7 @@ async fn the_tags_in_a_log_are_unchanged() {
     server.kill();
     net.cleanup();
     assert_eq!(tag_as_number(ExactlyOnce::<ShardCtrler>::ENTRY), Some(CONTROLLER_ENTRY_TAG));
-    assert_eq!(tag_as_number(ShardKv::ENTRY), Some(GROUP_ENTRY_TAG));
+    assert_eq!(tag_as_number(<ShardKv>::ENTRY), Some(GROUP_ENTRY_TAG));
     assert_eq!(tag_as_number(Some(SHARD)), Some(SHARD_CONTENTS_TAG));
 }
 
