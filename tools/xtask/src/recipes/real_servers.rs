@@ -11,6 +11,9 @@ use crate::{
 /// The cargo flag that enables TCP and disks in the libraries of the labs' workspace.
 pub(super) const LIBRARY_FEATURES_FLAG: &str = "--features=labrpc/tcp,raft-storage/faults";
 
+/// The setting that leaves out the scenarios, whose timing assumes that a save takes no time.
+const WITHOUT_SCENARIOS: &str = "TEST=Test.*";
+
 /// Prepares a build of the real programs that puts them beside those of the labs, for example into
 /// `target/release`.
 fn build_for_users(request: &MakeInvocation) -> Result<BuildConfiguration> {
@@ -65,7 +68,7 @@ pub(crate) fn benchmark_against_etcd(request: &MakeInvocation) -> Result {
 }
 
 /// Implements `make test-cluster`: tests the real servers, their transport and their storage.
-/// Without `TEST`, it ends with one run of the official tests on simulated disks.
+/// Without `TEST`, it ends with one run of the labs' tests on simulated disks.
 pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
     let labs = BuildConfiguration::without_replacements(request)?;
     let real = BuildConfiguration::of_real_programs(request)?;
@@ -96,7 +99,8 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
     if request.get("TEST").is_some() {
         return result;
     }
-    let on_disks = request.with_settings(&["DISK=1", "RUNS=1", "ARGS=--format=summary"]);
+    let on_disks =
+        request.with_settings(&["DISK=1", "RUNS=1", WITHOUT_SCENARIOS, "ARGS=--format=summary"]);
     result.and(on_disks.run_targets(&["test-2", "test-3", "test-4"]))
 }
 
@@ -111,9 +115,11 @@ pub(crate) fn test_disk(request: &MakeInvocation) -> Result {
 /// Implements `make check-disks`: runs the labs' tests on simulated disks.
 pub(crate) fn check_disks(request: &MakeInvocation) -> Result {
     refuse_replacements(request)?;
-    // `Test.*` leaves out the scenarios, whose timing assumes that a save takes no time.
-    let tests =
-        request.with_default("RUNS", "3").with_settings(&["DISK=1", "TEST=Test.*", "ARGS=--extra"]);
+    let tests = request.with_default("RUNS", "3").with_settings(&[
+        "DISK=1",
+        WITHOUT_SCENARIOS,
+        "ARGS=--extra",
+    ]);
     tests.run_targets(&["test-2", "test-3", "test-4"])?;
     request.with_settings(&["DISK=1", "FAULTS=1", "ARGS="]).run_targets(&["explore-2", "explore-3"])
 }
