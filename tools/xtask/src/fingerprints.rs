@@ -97,8 +97,11 @@ pub fn with_dependents(lock_file: &str, mut names: HashSet<String>) -> HashSet<S
 /// Lists the fingerprint folders of all profiles in `build_dir`, each after the name of its package.
 pub(crate) fn fingerprint_folders(build_dir: &Path) -> Vec<(String, PathBuf)> {
     let name_of = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    // With an explicit target, the folder of a profile is one level deeper.
-    let targets = entries(build_dir).filter(|folder| !is_profile(folder));
+    // With an explicit target, the folder of a profile is one level deeper. The real programs have
+    // a build directory of their own, with its own record of the sources.
+    let targets = entries(build_dir).filter(|folder| {
+        !is_profile(folder) && !folder.ends_with(crate::targets::REAL_PROGRAMS_FOLDER)
+    });
     let folders = entries(build_dir).chain(targets.flat_map(|target| entries(&target)));
     let mut found = Vec::new();
     for profile in folders.filter(|folder| is_profile(folder)) {
