@@ -244,14 +244,16 @@ fn a_panic_makes_the_server_exit() {
         let persister =
             Persister::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
         let end = Network::new(1, Latency::None).make_end("me").client();
-        let raft = DurableRaft::on_storage(vec![end], 0, persister.clone(), apply_channel().0);
+        let (sender, committed) = apply_channel();
+        let raft = DurableRaft::on_storage(vec![end], 0, persister, sender);
         raft.lab()
             .watch_state()
             .wait_for(|(_, is_leader)| *is_leader)
             .await
             .expect("Raft is running");
         raft.start("no command");
-        persister.flushed().await;
+        // `start` returns before the save begins, so only the commit shows that it has ended.
+        assert!(committed.ready().await, "Raft is running");
         raft.kill();
     });
     let (code, _) =
@@ -289,7 +291,8 @@ async fn the_settings_take_effect() {
     let (peers, me, _) = process.raft_arguments();
     // A server on the labs' storage needs no founding.
     let server = KvServer::on_storage(peers, me, Persister::new(), None);
-    let store = KvStore::new(&server, process.peers.clone());
+    let store =
+        KvStore::new(&server, &process.status_reporter(server.raft()), process.peers.clone());
     process.open_redis(server.raft(), store).expect("its port is open");
     let (end, raft) = (process.peers[me].clone(), server.raft().clone());
     tokio::spawn(async move { process.serve(labrpc::Server::new(), &raft).await });

@@ -4,15 +4,19 @@
 use std::{collections::BTreeMap, future::ready, sync::Arc};
 
 use futures::FutureExt;
-use kvraft::{Kv, service::Reply, session::Request};
+use kv_cluster::{
+    KvFrontEnd,
+    group::{GroupServer, Registration},
+};
+use kvraft::{service::Reply, session::Request};
 use labrpc::{End, Server, Service};
 use raft::Persister;
 use shardctrler::{Command, Config, Refusal};
-use shardkv::{MakeEnd, Place, ShardKvServer, real_server::Registration};
+use shardkv::{MakeEnd, Place};
 
 use crate::{
-    clusters::{Cluster, SERVERS, Wiring, empty_disks, names, panics_during, run},
-    redis::{RedisClient, lab_3_front_end, lab_4_front_end},
+    clusters::{SERVERS, Wiring, names, panics_during, run, sleep_ms},
+    redis::{RedisClient, lab_4_front_end},
 };
 
 /// Returns an endpoint whose replies are treated like those that arrive over TCP.
@@ -30,8 +34,8 @@ fn assert_no_panic(scenario: impl Future<Output = ()>) {
 }
 
 /// Starts group 1 of Lab 4, which consists of the server `alone`.
-fn start_single_server(wiring: &Wiring, controller: Vec<End>, make_end: MakeEnd) -> ShardKvServer {
-    let server = ShardKvServer::start(Place {
+fn start_single_server(wiring: &Wiring, controller: Vec<End>, make_end: MakeEnd) -> GroupServer {
+    let server = GroupServer::on_storage(Place {
         peers: vec![wiring.end("alone").client()],
         me: 0,
         persister: Persister::new(),
@@ -47,9 +51,14 @@ fn start_single_server(wiring: &Wiring, controller: Vec<End>, make_end: MakeEnd)
 #[test]
 fn a_follower_of_lab_3_survives_an_undecodable_reply_to_a_forwarded_command() {
     assert_no_panic(async {
-        let cluster = Cluster::<Kv>::start(1, None);
-        let group = [vec![garbling_peer(); SERVERS], cluster.wiring.ends("s")].concat();
-        let front_end = lab_3_front_end(&cluster.servers[cluster.follower().await], group);
+        let wiring = Wiring::new(1);
+        let servers = wiring.start_real_kv();
+        while !servers.iter().any(|server| server.raft().get_state().1) {
+            sleep_ms(10).await;
+        }
+        let follower = servers.iter().find(|server| !server.raft().get_state().1);
+        let group = [vec![garbling_peer(); SERVERS], wiring.ends("s")].concat();
+        let front_end = KvFrontEnd::new(follower.expect("only one server leads"), group);
         assert_eq!(RedisClient::connect(&front_end).call("STRLEN k").await, ":0");
     });
 }
@@ -91,9 +100,10 @@ fn an_undecodable_shard_is_fetched_from_the_next_server() {
     assert_no_panic(async {
         let wiring = Wiring::new(1);
         let mut controller = wiring.start_shardctrler();
-        wiring.start_shardkv(2, "b", &empty_disks());
+        wiring.start_real_group(2, "b");
         controller.join(BTreeMap::from([(2, names("b"))])).await.expect("the gid is new");
-        wiring.shardkv_clerk().put("k", "~~~~~~~~").await;
+        let put = kv_cluster::Command::Put { key: "k".into(), value: "~~~~~~~~".into() };
+        wiring.real_shard_clerk().submit(put).await;
         let (direct, make_end) = (wiring.end("b0"), wiring.make_end());
         let relay = Service::elsewhere(move |service, request| {
             let call = direct.forward(&format!("{service}.relayed"), request);
@@ -111,6 +121,7 @@ fn an_undecodable_shard_is_fetched_from_the_next_server() {
         start_single_server(&wiring, wiring.ends("controller"), Arc::new(make_end));
         controller.join(BTreeMap::from([(1, vec!["alone".into()])])).await.expect("the gid is new");
         controller.leave(&[2]).await.expect("the group has joined");
-        assert_eq!(wiring.shardkv_clerk().get("k").await, "~~~~~~~~");
+        let get = kv_cluster::Command::Get { key: "k".into() };
+        assert_eq!(wiring.real_shard_clerk().submit(get).await, "~~~~~~~~");
     });
 }
