@@ -81,16 +81,16 @@ async fn a_call_succeeds_if_the_peer_defines_its_types_in_another_module() {
     assert_eq!(client.count(context::current(), false).await.ok(), Some(1));
 }
 
-/// A program may stop accepting connections, and go on serving the clients that it has.
+/// A server that restarts in the same process must not leave its clients with the old server.
 #[tokio::test]
-async fn open_connections_are_served_after_the_listener_is_dropped() {
+async fn open_connections_are_closed_when_the_listener_is_dropped() {
     let (listener, address) = listen("127.0.0.1:0").await;
     let accepting = spawn_server(listener, &CallCountingServer::default());
     let client = CountClient::from(process_identity("client").end(&address).client());
     assert_eq!(client.count(context::current(), false).await.ok(), Some(1));
     accepting.abort();
     accepting.await.expect_err("the task was aborted");
-    assert_eq!(client.count(context::current(), false).await.ok(), Some(2));
+    assert_eq!(client.count(context::current(), false).await.ok(), None);
 }
 
 /// Cancelling a call must not cancel its handler.
