@@ -245,10 +245,12 @@ fn a_panic_makes_the_server_exit() {
         let persister =
             Persister::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
         let end = Network::new(1, Latency::None).make_end("me").client();
-        let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
+        let (sender, committed) = apply_channel();
+        let raft = Raft::make(vec![end], 0, persister, sender);
         raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
         raft.start("no command");
-        persister.flushed().await;
+        // `start` returns before the save begins, so only the commit shows that it has ended.
+        assert!(committed.ready().await, "Raft is running");
         raft.kill();
     });
     let (code, _) =
