@@ -1190,7 +1190,7 @@ fn a_failed_build_ends_with_the_missing_file_and_how_to_restore_it() {
 }
 
 #[test]
-fn lab_1_may_move_a_program_or_have_an_older_layout() {
+fn lab_1_may_move_a_program_into_a_folder() {
     let workspace = handout_with_adapter("lab = '1'");
     for file in ["src/lib.rs", "src/bin/mrworker.rs", "src/given/mod.rs"] {
         workspace.write(&format!("mapreduce/{file}"), "// provided\n");
@@ -1203,7 +1203,7 @@ fn lab_1_may_move_a_program_or_have_an_older_layout() {
         assert!(warnings().contains(&format!("{path} is missing")), "{}", warnings());
     }
     workspace.write("mapreduce/src/bin/mrworker/main.rs", "");
-    workspace.write("mapreduce/given/mod.rs", "// older\n");
+    workspace.write("mapreduce/src/given/mod.rs", "// provided\n");
     assert_eq!(warnings(), "");
 }
 
