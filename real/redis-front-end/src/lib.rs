@@ -2,7 +2,7 @@
 //!
 //! This crate knows nothing about Raft. It translates Redis commands into [`Step`]s, and gives them
 //! to a [`Store`], which executes each [`Batch`] of steps exactly once. The real servers of Labs 3
-//! and 4 implement that trait in `kvraft::real_server`.
+//! and 4 implement that trait in the crate `kv-cluster`.
 //!
 //! A command such as `SET k v` passes through these modules:
 //!
