@@ -237,9 +237,7 @@ impl Subscriber for Recorder {
         if target == DEADLINE_EVENT_TARGET {
             return habits::record_call_with_deadline();
         }
-        // With simulated disks, the real servers' messages for operators would flood the output.
-        let is_printed =
-            *event.metadata().level() <= Level::DEBUG && !target.contains("::real_server");
+        let is_printed = *event.metadata().level() <= Level::DEBUG;
         let mut row = EventFields::new(self.tape.is_some() || target == STORM_EVENT_TARGET);
         row.fill_from_event(event);
         if target == STORM_EVENT_TARGET {
