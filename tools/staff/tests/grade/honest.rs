@@ -11,8 +11,8 @@ use std::{
 use serde_json::Value;
 
 use crate::fixture::{
-    DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, copy_folder,
-    grade_notes_text, graded_tests, points, stdout_and_stderr, workspace,
+    DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, grade_notes_text,
+    graded_tests, points, stdout_and_stderr,
 };
 
 /// Returns the results without wall times. They must be the same every time a submission is graded.
