@@ -30,38 +30,21 @@ fn the_services_provide_the_crates_of_their_blank_handouts() {
 /// `cargo package` works for every library, so its manifest is complete for outside users.
 #[test]
 fn every_library_can_be_packed() {
-    let libraries = [
-        "labgob",
-        "plain-text",
-        "known-tokio",
-        "labrpc",
-        "raft-storage",
-        "raft",
-        "redis-front-end",
-        "kvraft",
-        "shardctrler",
-        "shardkv",
-        "mapreduce",
-        "linearizability",
-    ];
+    let labs = "labgob plain-text known-tokio labrpc raft-storage raft kvraft shardctrler shardkv \
+                mapreduce linearizability";
+    let real =
+        "raft-durable kvraft-durable server-process redis-front-end kv-cluster mapreduce-jobs";
     let folder = tempfile::tempdir().expect("a folder");
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.args([
-        "package",
-        "--quiet",
-        "--offline",
-        "--no-verify",
-        "--exclude-lockfile",
-        "--allow-dirty",
-    ]);
-    cargo.arg("--target-dir").arg(folder.path()).current_dir(workspace());
-    let output = cargo
-        .args(libraries.iter().flat_map(|name| ["-p", name]))
-        .output()
-        .expect("cargo is there");
-    assert!(output.status.success(), "{}", output_to_string(&output.stderr));
-    for name in libraries {
-        let packed = format!("package/{name}-{}.crate", env!("CARGO_PKG_VERSION"));
-        assert!(folder.path().join(&packed).exists(), "{packed}");
+    for (root, libraries) in [(".", labs), ("real", real)] {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["package", "--quiet", "--offline", "--no-verify", "--exclude-lockfile"]);
+        cargo.args(["--allow-dirty", "--target-dir"]).arg(folder.path());
+        cargo.args(libraries.split(' ').flat_map(|name| ["-p", name]));
+        let output = cargo.current_dir(workspace().join(root)).output().expect("cargo is there");
+        assert!(output.status.success(), "{}", output_to_string(&output.stderr));
+        for name in libraries.split(' ') {
+            let packed = format!("package/{name}-{}.crate", env!("CARGO_PKG_VERSION"));
+            assert!(folder.path().join(&packed).exists(), "{packed}");
+        }
     }
 }
