@@ -66,7 +66,8 @@ impl Core {
         }
     }
 
-    /// Records that request `failed` to `peer` will never be answered.
+    /// Records that request `failed` to `peer` will never be answered. This matters only for a
+    /// transfer in pieces, which the lab never starts.
     pub(crate) fn record_failure(&mut self, peer: ServerId, failed: u64) {
         if let Role::Leader(leader) = &mut self.role
             && leader.progress[peer].flow == (Flow::Transferring { seq: failed })

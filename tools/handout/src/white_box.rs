@@ -8,9 +8,8 @@ use xtask::copy::without_white_box_tests;
 
 use crate::{Error, Files, Lab, features};
 
-/// The feature that enables a suite's white-box tests, and the feature that enables its Redis
-/// clients for the real servers.
-const WHITE_BOX_FEATURES: [&str; 2] = ["inside", "redis"];
+/// The feature that enables a suite's white-box tests.
+const WHITE_BOX_FEATURE: &str = "inside";
 
 /// Turns off the white-box tests of `lab`'s solution in the manifest of every suite that has some.
 pub fn disable(files: &mut Files, lab: Lab) {
@@ -36,7 +35,7 @@ fn disable_in_suite(files: &mut Files, suite: &Path) {
 pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
     let suite = Path::new(lab.course_table_entry().suite_folder);
     disable_in_suite(files, suite);
-    features::remove_feature_gated_code(files, suite, &WHITE_BOX_FEATURES)
+    features::remove_feature_gated_code(files, suite, &[WHITE_BOX_FEATURE])
 }
 
 /// Returns the source files that every solution from a guided handout of `lab` has. These are the
