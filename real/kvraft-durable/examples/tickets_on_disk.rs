@@ -66,7 +66,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         }
     }
     for server in servers {
-        server.close().await;
+        server.close().await?;
     }
     Ok(())
 }

@@ -194,14 +194,22 @@ impl RunningServer {
 
     /// Stops the server, and waits until its port and its directory can be used again.
     ///
+    /// # Errors
+    /// Fails if the disk has failed. The next start then recovers as after a crash.
+    ///
     /// # Cancel safety
     /// If the future is dropped, the server stops all the same.
-    pub async fn close(mut self) {
+    pub async fn close(mut self) -> Result<(), Failure> {
         self.serving.abort();
         // The task never ends by itself, so its result is the cancellation.
         (&mut self.serving).await.ok();
         self.raft.kill();
-        self.raft.persister().close().await;
+        let persister = self.raft.persister();
+        tokio::select! {
+            biased;
+            () = persister.close() => Ok(()),
+            error = persister.failure() => Err(Failure::Disk(error.to_string())),
+        }
     }
 }
 

@@ -219,7 +219,7 @@ impl ServerProcess {
             drain_clients(&self.shutdown_lock).await;
         };
         tokio::select! {
-            () = shutdown => running.close().await,
+            () = shutdown => running.close().await?,
             failure = running.failure() => return Err(failure.into()),
         }
         tracing::info!("shutting down");

@@ -13,8 +13,8 @@ use kvraft::{Clerk, KvClerk, Rsm};
 use kvraft_durable::{DurableMachine, DurableServer};
 use kvraft1::group::{self, GroupClerk, Request};
 use labrpc::{End, Service, tcp::Party};
-use raft::{Persister, Raft, apply_channel};
-use raft_durable::{Failure, Mismatch, OpenError, RunningServer, ServerConfig};
+use raft::{Persister, apply_channel};
+use raft_durable::{DurableRaft, Failure, Mismatch, OpenError, RunningServer, ServerConfig};
 use tarpc::context;
 use tokio::task::coop::consume_budget;
 
@@ -111,7 +111,7 @@ fn an_unreadable_output_makes_only_the_clerk_panic() {
         while server.raft().persister().snapshot_size() == 0 {
             count = clerk.submit(Named(false)).await.0;
         }
-        running.close().await;
+        running.close().await.expect("the disk works");
         let _restarted = start().await;
         assert_eq!(clerk.submit(Named(false)).await.0, count + 1);
 
@@ -153,7 +153,7 @@ fn a_server_restarts_in_the_same_process() {
         for me in 0..SERVERS {
             let old = servers.remove(0);
             let _handle_that_outlives_the_server = old.raft().clone();
-            old.close().await;
+            old.close().await.expect("the disk works");
             let (new, running) = open::<Kv>(folder.path(), &addresses, me).await.expect("it opens");
             servers.push(running);
             KvClerk::new(&ends(&addresses)).put("k", "v").await;
@@ -175,24 +175,28 @@ fn the_directory_of_another_group_is_refused() {
         let addresses = addresses(SERVERS);
         let mut servers = start_group(own.path(), &addresses).await;
         join_all(servers.iter().chain(&strangers).map(|server| server.raft().founded())).await;
-        join_all([servers.remove(0).close(), strangers.remove(0).close()]).await;
+        for server in [servers.remove(0), strangers.remove(0)] {
+            server.close().await.expect("the disk works");
+        }
         let error = open::<Kv>(other.path(), &addresses, 0).await.err().expect("it is refused");
         let is_mismatch =
             matches!(error, OpenError::Mismatch { mismatch: Mismatch::Group { .. }, .. });
         assert!(is_mismatch, "{error}");
-        open::<Kv>(own.path(), &addresses, 0)
-            .await
-            .expect("its own directory opens")
-            .1
-            .close()
-            .await;
+        drop(open::<Kv>(own.path(), &addresses, 0).await.expect("its own directory opens"));
     });
 }
 
-#[tokio::test]
-#[should_panic(expected = "use `raft_durable::DurableRaft::open`")]
-async fn the_raft_of_the_lab_refuses_a_disk() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let persister = Persister::open(folder.path(), "test").expect("the directory is free");
-    Raft::make(vec![party().end("127.0.0.1:0").client()], 0, persister, apply_channel().0);
+#[test]
+fn closing_a_server_ends_even_if_its_disk_fails() {
+    run(async {
+        let folder = tempfile::tempdir().expect("a folder");
+        let config = ServerConfig::new(party(), &addresses(1), 0, folder.path().join("0"), "test");
+        let (apply, _applied) = apply_channel();
+        let running = DurableRaft::open(config, apply, |_| labrpc::Server::new()).await;
+        let running = running.expect("it opens");
+        running.raft().founded().await;
+        running.raft().persister().flushed().await;
+        std::fs::rename(folder.path().join("0"), folder.path().join("gone")).expect("it exists");
+        assert!(matches!(running.close().await, Err(Failure::Disk(_))));
+    });
 }
