@@ -8,6 +8,8 @@
 //! | [`group`] | a server of Lab 4: chunked transfers, registration and routing |
 //! | `kv_store`, `shard_store`, [`text`] | connect the services to the crate `redis-front-end` |
 
+#![warn(clippy::disallowed_methods)]
+
 mod clerk;
 pub mod group;
 mod kv;

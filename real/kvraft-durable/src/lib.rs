@@ -9,6 +9,8 @@
 //! | `pending` | lets a retry wait for the log entry of its first attempt |
 //! | `limit`, `replies` | keep the data and the stored replies within the size limit |
 
+#![warn(clippy::disallowed_methods)]
+
 mod limit;
 mod machine;
 mod pending;
