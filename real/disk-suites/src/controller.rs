@@ -2,12 +2,10 @@
 
 use clients::{OpaqueCall, opaque_call};
 use cluster::ServerHandle;
-use kvraft::StateMachine;
-use kvraft_durable::{DurableMachine, DurableServer};
-use labgob::{DecodeError, Decoder};
+use kvraft_durable::DurableServer;
 use labrpc::End;
 use raft::{Persister, ServerId};
-use shardctrler::{Command, Config, ConfigNum, ShardCtrler};
+use shardctrler::{ConfigNum, ShardCtrler};
 use shardctrler_tests::{Adapter, Clerk, RunningServers};
 use simulator::Sim;
 
@@ -16,7 +14,7 @@ use crate::{history::check_same_history, link_server};
 /// The size at which the lab's controller trims its log.
 const LOG_BYTES_MAX: usize = 1 << 16;
 
-pub(crate) type ShardCtrlerServer = DurableServer<Machine>;
+pub(crate) type ShardCtrlerServer = DurableServer<ShardCtrler>;
 
 /// Starts the servers of the controller, and the lab's clerks.
 pub struct Controller;
@@ -39,38 +37,5 @@ impl Adapter for Controller {
         newest: ConfigNum,
     ) -> Option<OpaqueCall<'a, ()>> {
         Some(opaque_call(check_same_history(sim, servers, newest)))
-    }
-}
-
-/// The lab's state machine, in a type for which this crate may implement [`DurableMachine`].
-#[derive(Default)]
-pub(crate) struct Machine(ShardCtrler);
-
-impl Machine {
-    pub(crate) fn configs(&self) -> &[Config] {
-        self.0.configs()
-    }
-}
-
-impl DurableMachine for Machine {}
-
-impl StateMachine for Machine {
-    type Command = Command;
-    type Output = <ShardCtrler as StateMachine>::Output;
-
-    fn apply(&mut self, command: Command) -> Self::Output {
-        self.0.apply(command)
-    }
-
-    fn snapshot(&self, out: &mut Vec<u8>) {
-        self.0.snapshot(out);
-    }
-
-    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.0.restore(from)
-    }
-
-    fn is_read(command: &Command) -> bool {
-        ShardCtrler::is_read(command)
     }
 }

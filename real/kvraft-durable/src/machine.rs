@@ -87,6 +87,8 @@ pub trait DurableMachine: StateMachine<Output: Sync> + Sized {
     }
 }
 
+impl DurableMachine for shardctrler::ShardCtrler {}
+
 impl<S: DurableMachine> DurableMachine for ExactlyOnce<S> {
     const SAME_BYTES_AS: &[u32] = S::SAME_BYTES_AS;
     const HAS_FROZEN_FORMAT: bool = S::HAS_FROZEN_FORMAT;
