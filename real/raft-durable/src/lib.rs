@@ -187,14 +187,9 @@ impl DurableRaft {
     }
 }
 
-/// Returns the name and the [`layout`] of each type that this crate stores or sends, so that a test
-/// can notice a change of the data format or the protocol.
-pub fn layouts() -> [(&'static str, String); 5] {
-    [
-        ("Record", layout::<rejoin::Record>()),
-        ("RejoinServiceRequest", layout::<rejoin::RejoinServiceRequest>()),
-        ("RejoinServiceResponse", layout::<rejoin::RejoinServiceResponse>()),
-        ("PieceServiceRequest", layout::<pieces::PieceServiceRequest>()),
-        ("PieceServiceResponse", layout::<pieces::PieceServiceResponse>()),
-    ]
+/// Returns the [`layout`] of the record that a server stores for rejoining, and that of the messages
+/// for it, so that a test can notice a change of the data format or the protocol.
+pub fn rejoin_layouts() -> (String, String) {
+    let requests = layout::<rejoin::RejoinServiceRequest>();
+    (layout::<rejoin::Record>(), requests + &layout::<rejoin::RejoinServiceResponse>())
 }

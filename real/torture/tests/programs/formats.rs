@@ -37,12 +37,6 @@ impl<Req: DeserializeOwned, Resp: DeserializeOwned> MessageLayout for ClientEnd<
     }
 }
 
-/// Returns the layouts of the private types of `raft-durable` whose names start with `prefix`.
-fn raft_layouts(prefix: &str) -> String {
-    let all = raft_durable::layouts().into_iter();
-    all.filter(|(name, _)| name.starts_with(prefix)).map(|(_, layout)| layout).collect()
-}
-
 /// The recorded services that no released program calls, and that servers no longer offer.
 const UNUSED_SERVICES: [&str; 1] = ["registration"];
 
@@ -92,7 +86,7 @@ fn the_stored_types_match_the_format_version() {
     ];
     let raft = [("raft", layout::<raft::ready::Head>()), ("entry", layout::<raft::log::Entry>())];
     let real_servers = [
-        ("note", raft_layouts("Record")),
+        ("note", raft_durable::rejoin_layouts().0),
         ("command of ctrlerd", layout::<Request<ctrlerd::Command>>()),
         ("group IDs of ctrlerd", layout::<BTreeMap<Gid, u64>>()),
         ("group records of ctrlerd", layout::<ctrlerd::GroupRecords>()),
@@ -119,7 +113,7 @@ fn the_messages_match_the_protocol_version() {
         // The leader sends its log entries to the followers.
         ("commands of a group", layout::<group::Command>()),
         ("commands of ctrlerd", layout::<Request<ctrlerd::Command>>()),
-        ("rejoining", raft_layouts("RejoinService")),
+        ("rejoining", raft_durable::rejoin_layouts().1),
         ("chunks of a shard", ShardPieceEnd::layout()),
         ("contents of a chunk", layout::<Chunk>()),
         ("strangers", ClientEnd::<StrangerServiceRequest, StrangerServiceResponse>::layout()),

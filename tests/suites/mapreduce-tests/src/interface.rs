@@ -1,9 +1,6 @@
 //! The interface that the official tests of Lab 1 require: three programs of the crate `mapreduce`.
 //! They run in an empty directory, with only the arguments listed here. The design is up to the
 //! solution, and the applications are given.
-//!
-//! Tests that depend on more, such as options, are behind the feature `inside` and run only against
-//! the reference solution.
 
 /// `mrcoordinator FILE...` assigns one map task per file, and ten reduce tasks. When it exits, the
 /// files `mr-out-*` in the working directory contain a line `key result` for every key.

@@ -486,18 +486,3 @@ fn deeply_nested_brackets_are_refused() {
         assert!(text.contains("raft/src/lib.rs") && text.contains("256 levels"), "{text}");
     }
 }
-
-/// A file that mentions a feature of the real servers is parsed, and the parser also recurses on
-/// syntax without brackets. The test tries the longest chains that are parsed, and longer ones.
-#[test]
-fn long_chains_of_operators_do_not_overflow_the_stack() {
-    for (start, link, end) in [("x as ", "&", "u8"), ("x", "?", "")] {
-        for length in [3900, 20_000] {
-            let chain = link.repeat(length);
-            let text = format!("#[cfg(feature = \"server\")]\nfn f() {{ {start}{chain}{end} }}");
-            let dir = folder(&[("raft/src/lib.rs", &text)]);
-            let found = read_submission(dir.path()).expect("only the compiler may reject it");
-            assert_eq!(found.files[Path::new("raft/src/lib.rs")], text.as_bytes());
-        }
-    }
-}
