@@ -30,9 +30,8 @@ fn every_event_of_every_part_can_be_decoded() {
             topics.insert(event.topic().to_owned());
         }
     }
-    // Count NOTE as covered. It is the topic of events that have none, which only a student's code
-    // emits.
-    topics.insert("NOTE".to_owned());
+    // Only a student's code prints, or emits events without a topic, which get the topic NOTE.
+    topics.extend(["NOTE", "PRINT"].map(str::to_owned));
     let missing: Vec<_> = TOPICS.iter().filter(|topic| !topics.contains(**topic)).collect();
     assert!(
         missing.is_empty() && parts.len() >= 8,
