@@ -23,7 +23,8 @@ pub(crate) fn check_request(
 ) -> Option<Violation> {
     group.indices.infer_from_request_vote(last);
     let broken = check_term_persisted(group, call.from, term)
-        .or_else(|| last.and_then(|last| check_entries_persisted(group, call.from, term, last)));
+        .or_else(|| check_last_term(group, call.from, last?))
+        .or_else(|| check_entries_persisted(group, call.from, term, last?));
     if broken.is_none() {
         count_persistence_rules_as_obeyed(group, &group.servers[call.from]);
     }
@@ -80,6 +81,22 @@ fn check_term_persisted(group: &Group, candidate: usize, term: u64) -> Option<Vi
     Some(Violation::new(Rule::StoredTerm, why))
 }
 
+/// Checks that a candidate whose log is not empty has a last term.
+fn check_last_term(group: &Group, candidate: usize, last: LogPosition) -> Option<Violation> {
+    let is_wrong = group.indices.both_rpcs_use_same_index_numbering()
+        && last.term == 0
+        && Some(last.index) > group.indices.index_before_first_entry();
+    let why = || {
+        format!(
+            "server {} asks for votes with last index {} and last term 0, but no entry has term 0. \
+             The last term is that of the last entry, even if that entry is in a snapshot",
+            group.name(candidate),
+            last.index
+        )
+    };
+    is_wrong.then(|| Violation::new(Rule::UpToDate, why()))
+}
+
 /// Checks that a candidate's log does not end before an entry that it has accepted and that no
 /// later leader can have removed.
 fn check_entries_persisted(
@@ -93,13 +110,6 @@ fn check_entries_persisted(
     if !group.indices.both_rpcs_use_same_index_numbering() || term <= server.log.by || last >= known
     {
         return None;
-    }
-    if last.term == 0 && Some(last.index) > group.indices.index_before_first_entry() {
-        let why = format!(
-            "server {} asks for votes with last index {} and last term 0, but no entry has term 0. An entry must keep its term when it is in a snapshot",
-            server.name, last.index
-        );
-        return Some(Violation::new(Rule::UpToDate, why));
     }
     // A log that ends with an entry that it must have is too short, but has kept no conflict.
     let is_prefix = last.term == known.term || server.log.term(last.index) == Some(last.term);

@@ -235,6 +235,15 @@ fn a_last_term_of_0_does_not_imply_an_empty_log() {
     assert!(run.found[0].why.contains("with last index 2 and last term 0"), "{:?}", run.found);
 }
 
+#[test]
+fn a_last_term_of_0_is_wrong_even_if_no_entry_of_the_candidate_is_known() {
+    let mut run = RefereedGroup::new();
+    run.elect(0, 1, (0, 0));
+    run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[], 0), true);
+    run.deliver_request(0, 2, &Vote { term: 2, last_log_index: 1, last_log_term: 0 });
+    assert!(run.found[0].why.contains("with last index 1 and last term 0"), "{:?}", run.found);
+}
+
 /// A pre-vote request: the fields of RequestVote, and a flag that marks it as a pre-vote.
 #[derive(Serialize)]
 struct PreVote {
