@@ -254,8 +254,9 @@ async fn uncommitted_install_4b(sim: Sim) {
 
 /// Goal: the new owner of a shard recognises a request that the old owner has executed.
 /// Method: the reply to an Append is lost, and the Append is sent again after its shard has moved.
+/// Another such Append is first rejected, because its shard has not arrived yet.
 /// Error: the table that detects duplicates does not move with the shard, or the clerk uses a new
-/// serial number for the new group.
+/// serial number for the new group or after a rejection.
 async fn lost_reply_4b(sim: Sim) {
     let (stage, client) = Stage::start(&sim, 2, None).await;
     let append = stage.lose_reply(client, A).await;
@@ -263,6 +264,21 @@ async fn lost_reply_4b(sim: Sim) {
     stage.expect(stage.key, "old+").await;
     stage.resend(append).await;
     stage.judge_single_append(stage.key).await;
+
+    let (client, key) = (stage.cfg.make_client(), stage.keys[B]);
+    let calls = stage.watch(&client, A);
+    let (name, call) = stage.lose_reply(client, B).await;
+    stage.separate_groups();
+    stage.assign(key, A).await;
+    sleep(REACTION_TIME).await;
+    stage.cfg.connect_client(&name);
+    if wait_until(PATIENCE, &|| call.is_finished() || calls.counts().arrived > 0).await {
+        sleep(WATCH_TIME).await;
+        stage.story.add("The clerk sent that Append again before the shard could arrive.");
+    }
+    stage.reconnect_groups();
+    stage.story.complete("The Append", call).await.expect("the clerk does not panic");
+    stage.judge_single_append(key).await;
     stage.cfg.end();
 }
 
