@@ -147,8 +147,7 @@ causes! {
          log.";
     shard_installed_twice(group, shard), WrongResult =>
         "the write is gone after {group} committed another, older copy of shard {shard}",
-        "A transfer may be installed only once, and only in the configuration that it belongs \
-         to.";
+        "An install must take effect only while the group still waits for that transfer.";
     rejection_recorded(reply), WrongResult =>
         "the server committed the write but rejected it with {reply}, and its retry was \
          acknowledged without an effect",
@@ -345,7 +344,8 @@ causes! {
          configuration and use it.";
     caller_asks_one_server(caller, server, leader), Waiting =>
         "{caller} asks only {server}, but the leader is {leader}",
-        "After a failure it must try the next server.";
+        "After a failure it must try every other server. Its own list may have them in another \
+         order.";
     service_blocked(server), Waiting =>
         "{server} is the leader, but neither replies to requests nor sends log entries for them",
         "Its handlers are stuck in the service or in a call of Raft, for example on a lock that \
@@ -465,8 +465,8 @@ causes! {
          it grow.";
     no_snapshots(group), LogTooLarge =>
         "no server of {group} has ever saved a snapshot",
-        "The service must call Raft's snapshot() when the Raft state reaches maxraftstate, and \
-         Raft must save it.";
+        "The service must call Raft's snapshot() when the Raft state reaches maxraftstate, with \
+         the index of an entry that it has applied, and Raft must save it.";
     only_leader_snapshots(server), LogTooLarge =>
         "only the leader has saved snapshots of its own, although {server} keeps receiving its \
          entries",

@@ -194,19 +194,18 @@ impl<'e> HangInvestigation<'e> {
         {
             return end;
         }
-        if let Some(leader) = leader.filter(|leader| self.is_asking_one_follower(&attempts, leader))
+        if let Some(leader) =
+            leader.filter(|leader| self.is_asking_only_followers(&attempts, leader))
         {
             // After ErrWrongGroup, the course's own clerk asks the controller and starts over.
             if query.is_some() && attempts.iter().any(|one| one.reply_received_at().is_some()) {
                 return self.diagnose_skipping_group(owner);
             }
             self.findings.lines.extend(evidence.leader_line(leader));
-            let (asked, leader) = (server_name(last.to), server_name(leader));
-            return InvestigationResult(Some(causes::caller_asks_one_server(
-                "the clerk",
-                asked,
-                leader,
-            )));
+            let asked: BTreeSet<_> = attempts.iter().map(|it| server_name(it.to)).collect();
+            let asked = Vec::from_iter(asked).join(" and ");
+            let cause = causes::caller_asks_one_server("the clerk", asked, server_name(leader));
+            return InvestigationResult(Some(cause));
         }
         if evidence.has_shards() {
             return self.follow_waiting_groups(owner);
@@ -216,10 +215,11 @@ impl<'e> HangInvestigation<'e> {
             .unwrap_or_else(|| self.diagnose_repeated_commits())
     }
 
-    /// Returns whether the clerk has recently sent several requests, and all to one follower.
-    fn is_asking_one_follower(&self, attempts: &[&Attempt<'_>], leader: &str) -> bool {
-        attempts.len() > 3
-            && attempts.iter().all(|attempt| attempt.to == attempts[0].to && attempt.to != leader)
+    /// Returns whether the clerk keeps asking followers: it has recently sent several requests to
+    /// each server that it has asked at all, and none to the leader.
+    fn is_asking_only_followers(&self, attempts: &[&Attempt<'_>], leader: &str) -> bool {
+        let is_repeated = |to| attempts.iter().filter(|attempt| attempt.to == to).count() > 3;
+        attempts.iter().all(|attempt| attempt.to != leader && is_repeated(attempt.to))
             && !self.evidence.has_undeliverable_request(self.call.client, self.recently.event)
     }
 

@@ -448,6 +448,7 @@ fn prepare_folder(sim: &Sim, started: &ProcessList, folder: &Path) {
     let (reported, clock, folder) = (started.clone(), sim.clone(), folder.to_owned());
     // The reporter is called only when the test fails.
     sim.set_server_state_reporter(move || {
+        let files = test_folder::describe_files(&folder.join("mr-tmp"));
         let kept = test_folder::keep(&folder)
             .map(|()| format!("the job's files and logs are kept in {}", folder.display()));
         // A graded run has no timeline, and its folder is out of the student's reach.
@@ -457,6 +458,7 @@ fn prepare_folder(sim: &Sim, started: &ProcessList, folder: &Path) {
             .report(&clock)
             .into_iter()
             .chain(prints.into_iter().flatten())
+            .chain(files)
             .chain(kept)
             .collect()
     });

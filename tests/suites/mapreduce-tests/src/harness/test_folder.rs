@@ -2,6 +2,7 @@
 
 use std::{
     cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io,
     os::unix::fs::MetadataExt,
@@ -111,6 +112,23 @@ pub(crate) fn find_files(folder: &Path, matches: fn(&str) -> bool) -> Vec<PathBu
         }
     }
     found
+}
+
+/// Summarises the regular files in a job's working directory, if it has any. Names that differ only
+/// in their digits are counted together.
+pub(crate) fn describe_files(folder: &Path) -> Option<String> {
+    /// The number of kinds of names that are shown.
+    const KINDS_MAX: usize = 4;
+    let files = fs::read_dir(folder).ok()?.flatten().filter(|entry| entry.path().is_file());
+    let mut kinds = BTreeMap::<String, BTreeSet<String>>::new();
+    for name in files.map(|file| file.file_name().to_string_lossy().into_owned()) {
+        kinds.entry(name.replace(|it: char| it.is_ascii_digit(), "")).or_default().insert(name);
+    }
+    let describe =
+        |names: &BTreeSet<String>| Some(format!("{} like {:?}", names.len(), names.first()?));
+    let shown: Vec<_> = kinds.values().take(KINDS_MAX).filter_map(describe).collect();
+    let more = if kinds.len() > KINDS_MAX { ", and others" } else { "" };
+    (!shown.is_empty()).then(|| format!("files of the job: {}{more}", shown.join(", ")))
 }
 
 #[cfg(test)]
