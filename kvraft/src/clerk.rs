@@ -56,7 +56,8 @@ impl<S: StateMachine> Clerk<S> {
 
     // lab: 3A
     /// Sends a command to the servers until one of them returns its output. Every attempt must
-    /// carry the same request, so that the command is executed exactly once.
+    /// carry the same request, from [`Identity::request`], so that the command is executed exactly
+    /// once. [`Group::ask_all`] makes one round of attempts.
     async fn send_until_answered(&mut self, command: S::Command) -> S::Output {
         let request = self.identity.request(command);
         loop {
@@ -70,7 +71,6 @@ impl<S: StateMachine> Clerk<S> {
     }
 }
 
-// lab: 3A, helper
 /// Sends the request to one server, once. Returns `None` if that server is not the leader.
 ///
 /// # Errors
@@ -130,7 +130,8 @@ impl<E: Clone> Group<E> {
     // lab: 3A
     /// Tries the servers in turn, starting with the one that answered last, and returns the first
     /// answer. Returns `None` if no server answers. `ask` makes one attempt at one server, and
-    /// returns `Ok(None)` to mean "try another server".
+    /// returns `Ok(None)` to mean "try another server". Pass it to [`Group::ask_leader`] for each
+    /// server.
     ///
     /// Keep the group for the next call, because its timeout grows if the servers are slow.
     ///
@@ -149,10 +150,10 @@ impl<E: Clone> Group<E> {
         None
     }
 
-    // lab: 3A, helper
+    // lab: 3A
     /// Tries the presumed leader, and tries it once more if the RPC fails, because a lost message
     /// is no reason to think that the leader has changed. Returns `None` if that server is not the
-    /// leader or does not answer.
+    /// leader, or does not answer before `timer` ends the attempt.
     pub async fn ask_leader<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,

@@ -73,7 +73,8 @@ impl<S: StateMachine> Replica<S> {
 
     // lab: 3B
     /// Returns a snapshot if Raft's state is approaching `bytes_max` and a snapshot would free
-    /// enough of it (§7).
+    /// enough of it (§7). A snapshot frees `applied_bytes`, which then starts again at 0. It is
+    /// worth taking if that is at least a quarter of `bytes_max`.
     fn snapshot_if_due(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
         if !self.snapshot_is_due(bytes_max) {
             return None;

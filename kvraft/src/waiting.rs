@@ -67,7 +67,6 @@ impl<T> WaitingCallers<T> {
         WaitingCallers { waiters: VecDeque::new() }
     }
 
-    // lab: 3A
     /// Registers a caller for the entry that will be applied at `index` if it is committed. Any
     /// caller that is already waiting for this index or a later one gets an error, because its
     /// entry has been removed from our log.
@@ -87,7 +86,8 @@ impl<T> WaitingCallers<T> {
     // lab: 3A
     /// Answers the caller that is waiting for `index`, now that `entry` has been applied there.
     /// **Compare the entry, not only the index.** Another leader's entry may be applied at that
-    /// index before `fail_callers_of_lost_leadership` is called.
+    /// index before `fail_callers_of_lost_leadership` is called. Callers that still wait for
+    /// an earlier index get an error first, from `fail_callers_up_to`.
     pub(crate) fn answer_caller_at(&mut self, index: Index, entry: &Bytes, output: T) {
         self.fail_callers_up_to(index - 1);
         if let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index == index) {
@@ -120,7 +120,6 @@ impl<T> WaitingCallers<T> {
         }
     }
 
-    // lab: 3A
     /// Gives an error to all callers, because the server has been killed and will apply nothing
     /// more.
     pub(crate) fn fail_all_callers(&mut self) {

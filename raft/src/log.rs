@@ -101,7 +101,7 @@ impl Log {
         entries.take(count).cloned().collect()
     }
 
-    // lab: 2B
+    // lab: 2C
     /// Returns the greatest index, up to `index`, whose term is at most `term` (end of §5.3). Terms
     /// never decrease, so another log that has `term` at `index` cannot match this log at any index
     /// after the result, up to `index`. The result may lie inside the snapshot, where the terms are

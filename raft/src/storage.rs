@@ -17,8 +17,11 @@ use crate::{
 const HEAD_TAG: Tag = Tag::new("raft::ready::Head");
 const ENTRY_TAG: Tag = Tag::new("raft::log::Entry");
 
-// lab: 2C, until then: persister.save_later(Change::default());
+// lab: 2C
 /// Saves the changes to the *Persistent state* of Figure 2 and to the snapshot, in one atomic step.
+///
+/// A [`Change`] numbers the records by log index. It keeps those after the snapshot and before
+/// `persist.from`, and appends the new entries. The head and each record are encoded by their tag.
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
@@ -46,7 +49,8 @@ fn encode_entries(entries: &[Entry]) -> Vec<Bytes> {
 }
 
 // lab: 2C
-/// Reads the *Persistent state* of Figure 2 and the snapshot, as [`save`] has written them.
+/// Reads the *Persistent state* of Figure 2 and the snapshot, as [`save`] has written them. A
+/// leader needs the snapshot in order to send it.
 ///
 /// Panics if they cannot be decoded, because a server that has lost part of its state must not take
 /// part.

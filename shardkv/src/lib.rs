@@ -67,11 +67,11 @@
 //! | --- | --- |
 //! | Ownership of a key is checked when a request is applied, not when it arrives. | `ShardKv::serve` |
 //! | All servers of a group stop serving a shard at the same point in the log. | `ShardKv::reconfigure` |
-//! | Configurations are processed in order, and none is skipped. | `ShardKv::reconfigure`; `Shared::commit_next_config` asks only for the next one. |
+//! | Configurations are processed in order, and none is skipped. | `ShardKv::reconfigure`; `Shared::follow_configurations` asks only for the next one. |
 //! | A duplicate request is recognised even after its shard has moved. | A [`Shard`] holds the data and the sessions as one value. |
 //! | A request to the wrong group is not recorded in a session. | `ShardKv::serve` applies nothing in that case. |
 //! | A shard is not served before its data has arrived. | Only `ShardKv::install` can make a shard from another group `Serving`. |
-//! | A shard is not deleted before the destination has committed it (challenge 1). | `Shared::run_incoming_transfer` calls `complete_transfer` only after the shard is installed. |
+//! | A shard is not deleted before the destination has committed it (challenge 1). | The tasks of `Shared::move_shards` request a deletion only after the shard is installed. |
 //! | Unaffected shards are served during a configuration change (challenge 2). | Each shard has its own status. |
 //! | A shard is served as soon as it has arrived, without waiting for others (challenge 2). | `Shared::move_shards` runs one task per transfer. |
 //! | A gid that joins again on new servers serves nothing while it replays old configurations. | `Shared::has_caught_up` |

@@ -119,7 +119,8 @@ impl<R: Replicated> ShardKvServer<R> {
     }
 
     // lab: 4B
-    /// Executes a clerk's request by sending it through the log.
+    /// Executes a clerk's request by sending it through the log, unless the server must first
+    /// catch up (`has_caught_up`).
     ///
     /// # Errors
     /// Returns the reason why the clerk must try again elsewhere or later.

@@ -17,9 +17,10 @@ pub(crate) struct Shared<R> {
     pub(crate) name: String,
     pub(crate) rsm: R,
     pub(crate) directory: EndpointCache,
-    /// Notified when another group turns out to have a newer configuration than we do.
+    /// Lets a handler wake the polling task if another group has a newer configuration. Like
+    /// `reconfigured`, it only saves time, so it need not be used.
     pub(crate) behind: Notify,
-    /// Notified when a configuration has been applied, because there may be shards to move.
+    /// Lets the polling task wake `move_shards` after a new configuration.
     pub(crate) reconfigured: Notify,
     pub(crate) killed: CancellationToken,
     /// A configuration that was the controller's newest at some time after this server started.

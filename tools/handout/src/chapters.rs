@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use course::Edition;
 
-use crate::{Files, HandoutScope, Lab, markers::rename_steps, references::is_page};
+use crate::{Files, HandoutScope, HandoutStyle, Lab, markers::rename_steps, references::is_page};
 
 const CHAPTERS_FOLDER: &str = "docs/src";
 pub(crate) const IMAGES_FOLDER: &str = "docs/src/img";
@@ -28,6 +28,10 @@ const COMMON_CHAPTERS: [Chapter; 13] = [
     ("differences", "Differences", "where these labs differ from the course's"),
     ("macos", "macOS", "the features that need Linux"),
 ];
+
+/// The chapters that the task page of a guided handout lists. They link to the others.
+const CHAPTERS_FOR_GUIDED_LABS: [&str; 5] =
+    ["start", "hand-in", "debugging", "commands", "glossary"];
 
 /// The chapter for labs that run in the simulator.
 const SEARCH_CHAPTER: Chapter =
@@ -94,7 +98,10 @@ pub(crate) fn reading_list(scope: &HandoutScope) -> String {
     for step in scope.steps().into_iter().filter(|_| !scope.is_course()) {
         list += &format!("* [Part {}]({}): {}\n", step.name, step.page, step.title);
     }
-    for (name, title, description) in general_chapters(scope) {
+    let is_listed = |chapter: &Chapter| {
+        scope.style() == HandoutStyle::Blank || CHAPTERS_FOR_GUIDED_LABS.contains(&chapter.0)
+    };
+    for (name, title, description) in general_chapters(scope).filter(is_listed) {
         list += &format!("* [{title}]({CHAPTERS_FOLDER}/{name}.md): {description}\n");
     }
     list

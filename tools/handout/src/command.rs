@@ -126,8 +126,8 @@ pub const HELP: &str = "\
 The handout of a whole course has every lab of that year blank, and no solution.
 
 The handout of one lab contains that lab, its tests, and our solutions of the labs that it builds
-on. In a guided handout, each function that you write has a todo! that says what it
-must do. A blank handout has only the lab's interface. HANDOUT.md explains how to start.
+on. In a guided handout, each function that you write has its signature and its
+documentation. A blank handout has only the lab's interface. HANDOUT.md explains how to start.
 
 --guidance=none omits the answers to the design questions. After the deadline of Lab 2, for example,
 --update --guidance=2 adds those of that lab and of the labs that it builds on. A part of Raft

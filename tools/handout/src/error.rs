@@ -45,10 +45,6 @@ pub enum Error {
     /// `--guidance` names something other than the handout's labs and parts, which are listed.
     #[error("the guidance must be full, none, or some of {labs}, but not `{0}`", labs = .1.join(","))]
     NoSuchGuidance(String, Vec<String>),
-    /// No function has a `// lab:` comment for these parts, so there is nothing for the student to
-    /// write.
-    #[error("part {} cannot be handed out, because no function has a `// lab:` comment for it", .0.join(", "))]
-    NothingMarked(Vec<String>),
     /// Pages have wrong markers, or mention something that the handout lacks.
     #[error("these lines do not fit this handout; tools/staff/README.md explains how to mark them:\n{}", .0.join("\n"))]
     WrongPages(Vec<String>),

@@ -12,6 +12,10 @@ use regex_lite::{Captures, Regex};
 use crate::{Files, HandoutScope, Lab, markers::has_named_guidance, regex};
 
 const MILESTONES_FOLDER: &str = "tools/milestones/src";
+/// The table of the guided handouts' functions, whose names show our design, and its replacement.
+const GUIDES_FILE: &str = "tools/milestones/src/guides.rs";
+const NO_GUIDES: &str = "//! A workspace without guidance has no guided lab.\n\n\
+                         pub(crate) const GUIDES: &[crate::Guide] = &[];\n";
 const HINTS_FOLDER: &str = "hints/labs";
 const SCENARIOS_FILE: &str = "scenario/questions.rs";
 const DIAGNOSIS_FOLDER: &str = "tests/framework/diagnosis";
@@ -45,6 +49,7 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) {
             edit_crate(files, Path::new(folder), test_source_without_guidance);
         }
     }
+    files.insert(GUIDES_FILE.into(), NO_GUIDES.into());
     let is_hints = |path: &Path| path.parent().is_some_and(|it| it.ends_with(HINTS_FOLDER));
     edit_texts(files, is_hints, |_, text| first_hint_levels_only(text, scope));
     remove_patterns(files, scope);

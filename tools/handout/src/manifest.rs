@@ -16,8 +16,7 @@ const PRUNED_TABLES: [&[&str]; 2] =
 
 /// The lints that functions without their bodies set off. Their group, `unused`, must stay on, because
 /// it also warns of real mistakes, such as a future that is never awaited.
-const LINTS_OF_GUIDED_LAB: [&str; 4] =
-    ["dead_code", "unused_imports", "unused_mut", "unused_variables"];
+const LINTS_OF_GUIDED_LAB: [&str; 3] = ["dead_code", "unused_imports", "unused_mut"];
 /// The lints that an empty implementation sets off.
 const LINTS_OF_BLANK_LAB: [&str; 1] = ["dead_code"];
 

@@ -1,8 +1,8 @@
 //! Generates a handout's README and task page.
 
-use std::path::Path;
+use milestones::{Guide, list_by_file, milestones_of};
 
-use crate::{HandoutScope, HandoutStyle, KvraftKind, Lab, Stub, chapters};
+use crate::{HandoutScope, HandoutStyle, KvraftKind, Lab, chapters};
 
 /// Returns the handout's README.
 pub(crate) fn readme(scope: &HandoutScope) -> String {
@@ -33,7 +33,7 @@ pub(crate) fn readme(scope: &HandoutScope) -> String {
 }
 
 /// Returns `HANDOUT.md`, with the commands and all functions that are left to be written.
-pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -> String {
+pub(crate) fn render_task_page(scope: &HandoutScope) -> String {
     let (lab, first) = (scope.lab(), scope.steps()[0].name);
     let mut steps = if scope.style() == HandoutStyle::Blank {
         BLANK_HANDOUT_INSTRUCTIONS
@@ -70,20 +70,34 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
             "\nTo test on your own earlier labs instead of ours, run `make test-{first}{variables}`.\n"
         );
     }
-    page += &general_advice(scope);
-    let mut page = page
+    if scope.style() == HandoutStyle::Guided {
+        page += &tables_of_functions(scope);
+    }
+    (page + &general_advice(scope))
         .replace("TASK_PAGE", &lab.task_page())
         .replace("FOLDER", lab.folder())
-        .replace("SUITE", lab.course_table_entry().interface_folder());
-    for part in scope.parts().iter().filter(|_| scope.style() == HandoutStyle::Guided) {
-        page +=
-            &format!("\n## Part {part}\n\n| file | function | what to do |\n| --- | --- | --- |\n");
-        for (file, stub) in stubs.iter().filter(|(_, stub)| stub.part == *part) {
-            let text = stub.text.replace('|', "\\|");
-            page += &format!("| `{}` | `{}` | {text} |\n", file.display(), stub.function);
+        .replace("SUITE", lab.course_table_entry().interface_folder())
+}
+
+/// Returns a table for each part, with the functions of its milestones.
+fn tables_of_functions(scope: &HandoutScope) -> String {
+    let (mut text, steps) = (String::new(), scope.steps());
+    for step in &steps {
+        text += &format!(
+            "\n## Part {}\n\n| milestone | write | review |\n| --- | --- | --- |\n",
+            step.name
+        );
+        for (number, guide) in Guide::all_of(step) {
+            let (title, page) = (milestones_of(step)[number - 1].title, step.page);
+            let [write, revise] =
+                [guide.writes, &guide.revises_in(&steps)].map(|it| list_by_file(it, "`"));
+            text += &format!(
+                "| {number}. [{title}]({page}#{}) | {write} | {revise} |\n",
+                guide.section
+            );
         }
     }
-    page
+    text
 }
 
 /// Returns the README of a whole course, which lists the student's files.
@@ -156,9 +170,10 @@ const REQUIREMENTS: &str = "You need Linux or macOS (on Windows, use WSL), \
 /// The instructions on the task page of a guided handout, in which the student fills in function
 /// bodies.
 const GUIDED_INSTRUCTIONS: &str = "
-Read the lab page, [TASK_PAGE](TASK_PAGE), and then write the functions that are listed below. Each
-of them already has its signature and documentation, and a `todo!` that says what it must do. The
-tests use only the interface on the lab page, so you may delete the rest if you prefer another design.
+Read the lab page, [TASK_PAGE](TASK_PAGE), and then write the functions in `FOLDER/src`, one milestone
+at a time. The documentation of each function says what it must do. Its body is a `todo!`, or a
+placeholder that is enough for the earlier milestones. A function to review may already obey the
+new rules. You may add functions of your own. The tests use only the interface on the lab page, so you may delete the rest if you prefer another design.
 ";
 
 /// The instructions on the task page of a blank handout, in which the student designs the solution.
@@ -178,6 +193,8 @@ another service could reuse. You may copy code from it, or from your own solutio
 ";
 
 const GENERAL_ADVICE: &str = "
+## Your tools
+
 Set up [your editor](docs/src/start.md#your-editor) first. `cargo test -p CRATE` also runs that lab's
 official tests, and with `--lib` only the unit tests in `src`. In a script, use `make`, because cargo
 succeeds when a name matches no test.

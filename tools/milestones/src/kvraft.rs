@@ -117,8 +117,8 @@ pub(crate) const SERVICE: &[Milestone] = &[
     },
     Milestone {
         title: "The service is fast and survives restarts",
-        task: "Let Raft send each command at once, so that an operation takes at most 33 ms on \
-               average. After a restart, rebuild the map and the session table from the log.",
+        task: "An operation may take 33 ms on average, so a command must not wait for a \
+               heartbeat. After a restart, rebuild the map and the session table from the log.",
         section: "the-service-is-fast-and-survives-restarts",
         rules: &[
             Rule {

@@ -5,8 +5,8 @@ use crate::{Milestone, Purpose, Rule};
 pub(crate) const ELECTION: &[Milestone] = &[
     Milestone {
         title: "A server asks for votes",
-        task: "Give each server a term and a random election timer, and let `get_state` return the \
-               term. When the timer expires, the server begins the next term and sends RequestVote \
+        task: "Each server needs a random election timer, and a term, which `get_state` \
+               returns. When the timer expires, the server begins the next term and sends RequestVote \
                to all other servers at once. The replies do not matter yet.",
         section: "ask-for-votes",
         rules: &[
@@ -62,7 +62,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
     },
     Milestone {
         title: "Heartbeats keep the leader in office",
-        task: "Add the AppendEntries RPC, without entries. The leader sends it to every other \
+        task: "Let the leader send AppendEntries, without entries, to every other \
                server about every 100 ms, without waiting for replies. A server that hears from \
                the leader of its term follows it, resets its election timer, and keeps its vote.",
         section: "send-heartbeats",
@@ -210,7 +210,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
 pub(crate) const LOG: &[Milestone] = &[
     Milestone {
         title: "The leader accepts commands",
-        task: "Give each server a log of entries with a term and a command. On the leader, `start` \
+        task: "Each server needs a log of entries with a term and a command. On the leader, `start` \
                appends an entry and returns its index, beginning with 1. On any other server, it \
                refuses the command.",
         section: "accept-a-command",

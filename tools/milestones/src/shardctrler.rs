@@ -5,7 +5,7 @@ use crate::{Milestone, Purpose, Rule};
 pub(crate) const CONFIGURATIONS: &[Milestone] = &[
     Milestone {
         title: "The first group joins",
-        task: "Replicate a list of configurations as you replicated the key/value map. Implement a \
+        task: "Replicate a list of configurations as Lab 3 replicates its map. Implement a \
                Join that gives all shards to the first group, and Query, which a replaced leader \
                must not answer.",
         section: "the-first-group-joins",

@@ -5,7 +5,7 @@ use crate::{Milestone, Purpose, Rule};
 pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "One group serves all shards",
-        task: "Run your key/value service in each group, with retries and duplicate detection, but \
+        task: "Run the key/value service in each group, with retries and duplicate detection, but \
                without snapshots for now. Let the clerk ask the controller which group owns a key, \
                and send its request to that group's servers.",
         section: "one-group-serves-all-shards",
@@ -83,7 +83,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "A shard moves with its data",
         task: "When a shard changes its owner, bring its keys and values to every server of the \
-               new group, by pulling or by pushing. Retry if a call fails, or if the destination \
+               new group, by pulling or by pushing. Retry if a call fails, or if the other group \
                does not know of the change yet. The new group serves the shard only once the data \
                has arrived.",
         section: "a-shard-moves-with-its-data",

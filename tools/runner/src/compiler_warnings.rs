@@ -4,7 +4,7 @@ use std::env;
 
 use run_protocol::{
     TestCase,
-    course::{MY_TESTS_SUITE, is_my_test, lab_of_part},
+    course::{Lab, MY_TESTS_SUITE, is_my_test, lab_of_part},
 };
 pub use xtask::compiler_warnings::COMPILER_WARNINGS_VARIABLE;
 use xtask::compiler_warnings::of_crate;
@@ -18,6 +18,18 @@ const SHOWN_WARNINGS_MAX: usize = 2;
 /// builds on. Returns an empty string if the build that preceded this command had none.
 pub fn lines_for_report(case: &TestCase) -> String {
     let mut text = format_lines(&env::var(COMPILER_WARNINGS_VARIABLE).unwrap_or_default(), case);
+    correct_printed_paths(&mut text);
+    text
+}
+
+/// Returns a line for each of the first futures that the code of `lab` creates and never awaits.
+/// Such a mistake may pass many checks.
+pub fn forgotten_awaits(lab: &Lab) -> String {
+    let all = env::var(COMPILER_WARNINGS_VARIABLE).unwrap_or_default();
+    let warnings = of_crate(&all, lab.solution).filter(|line| line.contains("`.await`"));
+    let places = warnings.filter_map(|line| Some(line.split_once(": ")?.0));
+    let describe = |place| format!("warning: {place} does nothing, because it lacks an `.await`\n");
+    let mut text: String = places.take(SHOWN_WARNINGS_MAX).map(describe).collect();
     correct_printed_paths(&mut text);
     text
 }

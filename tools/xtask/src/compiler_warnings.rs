@@ -13,12 +13,13 @@ pub const COMPILER_WARNINGS_VARIABLE: &str = "LAB_COMPILER_WARNINGS";
 
 /// The lints that show code which does not do what it seems to do, the most serious first. Warnings
 /// about style cannot explain a failure.
-const LINTS: [&str; 10] = [
+const LINTS: [&str; 11] = [
     "unused_must_use",
     "unconditional_recursion",
     "unreachable_code",
     "unreachable_patterns",
     "unused_assignments",
+    "unused_variables",
     "unused_comparisons",
     "dropping_references",
     "for_loops_over_fallibles",

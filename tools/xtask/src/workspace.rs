@@ -31,6 +31,12 @@ pub fn first_step_to_write(root: &Path, lab: &Lab) -> Option<&'static Step> {
     lab.steps().find(is_recorded).or_else(|| lab.steps().next())
 }
 
+/// Returns whether `root` is a guided handout.
+pub fn is_guided(root: &Path) -> bool {
+    let manifest = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
+    settings(&manifest).any(|it| it == ("style", "guided"))
+}
+
 impl WorkspaceKind {
     /// Returns the kind of the workspace in the current folder.
     pub fn current() -> Self {

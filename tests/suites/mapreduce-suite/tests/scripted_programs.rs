@@ -90,7 +90,7 @@ fn the_error_of_all_workers_is_reported_before_the_time_limit() {
 fn a_panic_of_the_coordinator_or_in_an_unwritten_function_fails_the_test() {
     let coordinator = format!("{WRITE_RESULT}; {}", panic_with("no such task"));
     Run::new("wc", &coordinator, "").assert_verdict(false, "no such task");
-    let unwritten = "not yet implemented: Lab 1: Runs map task";
+    let unwritten = "not yet implemented: Lab 1: write run_map for milestone 1";
     Run::new("wc", WRITE_RESULT, &panic_with(unwritten)).assert_verdict(false, unwritten);
 }
 

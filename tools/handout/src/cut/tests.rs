@@ -1,11 +1,22 @@
 use super::*;
-use crate::Lab;
+
+/// Returns the plan for a handout in which the student writes these parts.
+fn plan<'a>(parts: &'a [&'a str]) -> CutPlan<'a> {
+    let task = |part, name, placeholder| {
+        let function = Function { file: "rules.rs", name, placeholder };
+        Task { function, part, milestone: 3, is_written: false }
+    };
+    let mut tasks = vec![task("2A", "vote", None), task("2B", "append", Some("\nlet n = to;\nn"))];
+    tasks.retain(|task| parts.contains(&task.part));
+    CutPlan { parts, tasks, keeps_helpers: false }
+}
 
 /// Removes the students' code from `source` for a handout that starts at `part`. Every module that
 /// `source` declares is assumed to contain `calls(may())`.
 fn stub_out_from_part(source: &str, part: &str) -> StubbedFile {
-    let scope = HandoutScope::guided(Lab::RAFT, Some(part)).expect("a part of Lab 2");
-    stub_out_solution(source, &scope, &|_| "fn it() { calls(may()) }".into()).expect("valid Rust")
+    let parts = if part == "2A" { &["2A", "2B"][..] } else { &["2B"] };
+    stub_out_solution(source, &plan(parts), &|_| "fn it() { calls(may()) }".into())
+        .expect("valid Rust")
 }
 
 const EXAMPLE_SOURCE: &str = "\
@@ -13,10 +24,10 @@ const EXAMPLE_SOURCE: &str = "\
 
 impl Core {
     // lab: 2A
-    /// [Votes](x) *{once}* per \"term\" (§5.2).
+    /// Votes.
     ///
     /// More.
-    pub fn vote(&mut self) -> bool {
+    pub fn vote(&mut self, (a, b): Pair) -> bool {
         // The answer.
         self.may()
     }
@@ -29,7 +40,7 @@ impl Core {
 
     // lab: 2B
     /// Appends.
-    fn append(&mut self) { self.log() }
+    fn append(&mut self, from: u8, to: u8) { self.log() }
 }
 
 #[cfg(test)]
@@ -48,43 +59,44 @@ fn bodies_are_removed_and_the_rest_is_kept() {
 
 impl Core {
     // lab: 2A
-    /// [Votes](x) *{once}* per \"term\" (§5.2).
+    /// Votes.
     ///
     /// More.
-    pub fn vote(&mut self) -> bool {
-        todo!(\"Lab 2A: Votes {{once}} per \\\"term\\\" (§5.2).\")
+    pub fn vote(&mut self, (a, b): Pair) -> bool {
+        let _ = (a, b);
+        todo!(\"Lab 2A: write `vote` for milestone 3\")
     }
 
     // lab: 2B
     /// Appends.
-    fn append(&mut self) {
-        todo!(\"Lab 2B: Appends.\")
+    fn append(&mut self, from: u8, to: u8) {
+        // Lab 2B: replace this placeholder for milestone 3.
+        let _ = from;
+        let n = to;
+        n
     }
 }
 ";
     assert_eq!(cut.text, expected);
-    assert_eq!(
-        cut.stubs.iter().map(|stub| &*stub.function).collect::<Vec<_>>(),
-        ["vote", "append"]
-    );
     assert!(cut.removed.iter().any(|removed| removed.contains("// The answer.")));
 }
 
 #[test]
 fn earlier_parts_are_unchanged() {
     let cut = stub_out_from_part(EXAMPLE_SOURCE, "2B");
-    assert_eq!(
-        cut.text,
-        EXAMPLE_SOURCE.replace("{ self.log() }", "{\n        todo!(\"Lab 2B: Appends.\")\n    }")
-    );
+    let [(before, _), (after, _)] =
+        [EXAMPLE_SOURCE, &cut.text].map(|it| it.split_once("fn append").expect("it stays"));
+    assert_eq!(before, after);
+    assert!(cut.text.contains("mod tests") && !cut.text.contains("self.log()"), "{}", cut.text);
 }
 
 #[test]
-fn a_misplaced_or_misspelled_lab_comment_is_an_error() {
-    let scope = HandoutScope::guided(Lab::RAFT, None).expect("there is a Lab 2");
+fn a_misplaced_misspelled_or_unplanned_lab_comment_is_an_error() {
     let misplaced = ["// lab: 2A\n", "// lab: 2A\n/// X.\nstruct A;", "/// X.\n// lab: 2A"];
-    for mark in misplaced.into_iter().chain(["// lab: 2E", "// lab: 2A, helpr"]) {
-        let cut = stub_out_solution(&format!("{mark}\nfn x() {{}}\n"), &scope, &|_| String::new());
+    for mark in misplaced.into_iter().chain(["// lab: 2E", "// lab: 2A, helpr", "// lab: 2A"]) {
+        let cut = stub_out_solution(&format!("{mark}\nfn x() {{}}\n"), &plan(&["2A"]), &|_| {
+            String::new()
+        });
         assert!(cut.is_err_and(|error| error.to_string().contains("`// lab: 2")), "{mark}");
     }
 }

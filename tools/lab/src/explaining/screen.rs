@@ -1,7 +1,9 @@
 //! Fits the explanation of a failure into the rows that are left of a terminal of 80 × 24.
 
+use std::io::{self, IsTerminal};
+
 use run_protocol::shell::variables_for_make_command;
-use runner::output::TERMINAL_COLUMNS;
+use runner::output::{TERMINAL_COLUMNS, wrap};
 
 /// The rows that are visible above the shell's prompt, without the row in which `make` reports the
 /// exit status.
@@ -38,6 +40,22 @@ pub(crate) fn rows_left(texts: &[&str]) -> usize {
     let variables = variables_for_make_command();
     let ignored = if rows_of(&variables) > 1 { &*variables } else { "" };
     SCREEN_ROWS.saturating_sub(texts.iter().map(|text| rows_of(&text.replace(ignored, ""))).sum())
+}
+
+/// Returns a line of prose as it is printed, with its line break. A terminal would break a long line
+/// inside a word, but a script gets it whole.
+pub(crate) fn printed_line(line: &str) -> String {
+    let is_terminal = io::stdout().is_terminal() && !cfg!(test);
+    if is_terminal { wrapped_at_words(line) } else { format!("{line}\n") }
+}
+
+/// Breaks a line that is too long for one row between words, and indents the later rows further.
+fn wrapped_at_words(line: &str) -> String {
+    if rows_of_line(line) == 1 {
+        return format!("{line}\n");
+    }
+    let indentation = &line[..line.len() - line.trim_start().len()];
+    wrap(line, indentation, &format!("{indentation}  "), TERMINAL_COLUMNS)
 }
 
 /// A part of an explanation. The parts are printed in this order.
@@ -165,8 +183,10 @@ impl Explanation {
             let from_end =
                 if has_heading || is(Part::Evidence) { count.saturating_sub(1) } else { 0 };
             for line in lines[..count - from_end].iter().chain(&lines[lines.len() - from_end..]) {
-                text += line;
-                text.push('\n');
+                text += &printed_line(line);
+            }
+            if is(Part::Cause) && (1..lines.len()).contains(&count) {
+                text.insert_str(text.len() - 1, " …");
             }
         }
         text
@@ -204,6 +224,16 @@ mod tests {
             "message1 message2 message3 message4 event1 event9 event10 event11 cause1 cause2 task1 task2 "
         );
         assert_eq!([0, 20, 99].map(|room| explanation.fit(room).lines().count()), [1, 20, 38]);
+    }
+
+    #[test]
+    fn a_long_line_is_broken_between_words() {
+        let words = "lost ".repeat(15);
+        assert_eq!(
+            wrapped_at_words(&format!("    {words}write")),
+            format!("    {}\n      write\n", words.trim_end())
+        );
+        assert_eq!(wrapped_at_words("  a   b"), "  a   b\n");
     }
 
     #[test]

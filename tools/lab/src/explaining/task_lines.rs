@@ -63,6 +63,7 @@ pub(crate) fn add_tasks(
         !has_lock && diagnosis.map_or(has_stalled(failure), Diagnosis::may_be_due_to_raft);
     for list in [&mut involved, &mut others] {
         thin_out_earlier_labs(list, lab_of_part(&record.part), is_in_question);
+        list.retain(|tasks| !waits_in_given_code(tasks));
     }
     if !needs_others {
         others.clear();
@@ -100,6 +101,14 @@ fn thin_out_earlier_labs(all: &mut Vec<&TaskLocation>, tested: &Lab, are_in_ques
         all.retain(|tasks| !is_in_lab(tasks) || are_in_question && tasks.state == TaskState::Idle);
         all.sort_by_key(|tasks| is_in_lab(tasks));
     }
+}
+
+/// Returns whether tasks merely wait at a line that a guided handout came with, as its loops
+/// always do.
+fn waits_in_given_code(tasks: &TaskLocation) -> bool {
+    let Some((file, line)) = &tasks.solution_line else { return false };
+    matches!(tasks.state, TaskState::Idle | TaskState::Active)
+        && source_line(file, *line).is_some_and(|code| workspace::was_handed_out(file, &code))
 }
 
 /// Returns a line for all tasks that the failure itself does not list, for the full report.
@@ -160,9 +169,13 @@ pub(crate) fn quote_panicking_line(record: &RunRecord, failure: &Failure) -> Str
 
 /// Returns a line of a source file in backquotes, or `None` if it cannot be read.
 fn quote_line(file: &str, line: u32) -> Option<String> {
+    Some(format!("`{}`", trace::truncate_with_ellipsis(&source_line(file, line)?, CODE_CHARS_MAX)))
+}
+
+/// Returns a line of a source file without its indentation.
+fn source_line(file: &str, line: u32) -> Option<String> {
     let source = fs::read_to_string(workspace::find_root()?.join(file)).ok()?;
-    let code = source.lines().nth(usize::try_from(line).ok()?.checked_sub(1)?)?;
-    Some(format!("`{}`", trace::truncate_with_ellipsis(code.trim(), CODE_CHARS_MAX)))
+    Some(source.lines().nth(usize::try_from(line).ok()?.checked_sub(1)?)?.trim().to_owned())
 }
 
 #[cfg(test)]

@@ -4,10 +4,11 @@ use milestones::{Purpose, Rule, milestones_of};
 use progress::{Mark, Outcome, checklist, lab_heading};
 use run_protocol::{Clock, FailureKind, TestCase, course::Step, shell::variables_for_make_command};
 use runner::{
-    failure::is_todo_panic,
+    compiler_warnings::forgotten_awaits,
+    failure::{is_handout_todo_panic, is_todo_panic},
     output::{TERMINAL_COLUMNS, indented, wrap},
     words::repetition_label,
-    workspace::WorkspaceKind,
+    workspace::{self, WorkspaceKind},
 };
 
 use super::{
@@ -18,19 +19,21 @@ use super::{
 use crate::{
     explaining::{
         failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
-        screen::rows_left,
+        screen::{printed_line, rows_left},
     },
     running::{blocking_call::note_for_last_screen, plan::runs_programs, report::JobOutcome},
 };
 
 /// The number of lines of a test's message in a brief description.
 const MESSAGE_LINES_MAX: usize = 6;
+/// The number of rows in which a new task shows why its check fails.
+const NEW_TASK_FAILURE_ROWS_MAX: usize = 4;
 /// The number of lines that are shown of what a failed run has printed.
 const PRINTED_LINES_MAX: usize = 5;
 
 /// Describes the first milestone in `steps` that is not reached.
 pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
-    let Place { step, index, milestone } = stop.unmet.place;
+    let Place { step, index, .. } = stop.unmet.place;
     let mut text = lab_heading(step);
     for earlier in steps.iter().take_while(|earlier| **earlier != step) {
         text += &earlier_step(checker, earlier, stop.deferred.contains(earlier));
@@ -51,8 +54,16 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
         Outcome::Failed => "is not reached yet",
         Outcome::NotBegun | Outcome::Reached => "is next",
     };
-    text +=
-        &format!("\nMilestone {} {state}. Your task:\n{}\n", index + 1, wrapped(milestone.task));
+    // The functions of a milestone that has passed before are no likelier to be wrong than others.
+    let task = match stop.outcome {
+        Outcome::Broken => wrapped(stop.unmet.place.milestone.task),
+        _ => task(stop.unmet.place),
+    };
+    text += &format!(
+        "\n{}Milestone {} {state}. Your task:\n{task}\n",
+        unseen_milestones(checker),
+        index + 1
+    );
     let then = format!("{}then:   {}", note_for_last_screen(), make_next(checker, step));
     if stop.outcome == Outcome::NotBegun {
         return text + &new_task(&stop.unmet) + &then;
@@ -61,9 +72,42 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
         text += "This milestone is new, so the failure may only show that its code is missing.\n";
     }
     let is_linked = stop.unmet.broken_rule().is_some_and(|(place, _)| place == stop.unmet.place);
-    let task = (stop.may_be_unwritten && !is_linked)
-        .then(|| format!("task:   {}\n", section(stop.unmet.place)));
-    text + &failed_check(checker, &stop.unmet, &(task.unwrap_or_default() + &then))
+    // The checklist and the task have usually scrolled off the screen, so repeat their essentials.
+    let advice = if stop.outcome == Outcome::Broken { " Check your last edit." } else { "" };
+    let mut last_lines =
+        printed_line(&format!("Milestone {} of part {} {state}.{advice}", index + 1, step.name));
+    if stop.may_be_unwritten {
+        last_lines += &functions(stop.unmet.place);
+        last_lines.extend((!is_linked).then(|| format!("task:   {}\n", section(stop.unmet.place))));
+    }
+    text + &failed_check(checker, &stop.unmet, &(last_lines + &then))
+}
+
+/// Names the milestones of a guided lab that have been reached before their task was ever shown.
+/// The documentation of an earlier function often includes a later rule.
+fn unseen_milestones(checker: &Checker) -> String {
+    let is_guided = workspace::find_root().is_some_and(|root| workspace::is_guided(&root));
+    let of_steps = checker.reached_unseen.chunk_by(|one, other| one.step == other.step);
+    let describe = |places: &[Place]| {
+        let numbers: Vec<_> = places.iter().map(|place| (place.index + 1).to_string()).collect();
+        let plural = if numbers.len() > 1 { "s" } else { "" };
+        format!("milestone{plural} {} of part {}", numbers.join(", "), places[0].step.name)
+    };
+    let list = of_steps.map(describe).collect::<Vec<_>>().join(", and ");
+    if list.is_empty() || !is_guided {
+        return String::new();
+    }
+    let sentence = format!("Your code already passes {list}. The page explains why.");
+    wrap(&sentence, "", "", TERMINAL_COLUMNS)
+}
+
+/// Returns a milestone's task, with its functions if the lab is guided.
+fn task(place: Place) -> String {
+    wrapped(place.milestone.task) + &functions(place)
+}
+
+fn functions(Place { step, milestone, .. }: Place) -> String {
+    workspace::describe_functions(&workspace::find_root().unwrap_or_default(), step, milestone)
 }
 
 /// Returns whether missing code can cause the run's failure. Missing code neither stops the virtual
@@ -87,6 +131,7 @@ pub(super) fn all_reached(
     text.extend(steps.iter().map(|step| earlier_step(checker, step, false)));
     text += &[reuse_note(checker), remarks(checker, |_| true), referee_note(checker, steps[0])]
         .concat();
+    text += &(unseen_milestones(checker) + &forgotten_awaits(lab));
     text += note_for_last_screen();
     let own = kind.learners_labs();
     if steps.len() == lab.steps().count() && own.contains(&lab) {
@@ -133,7 +178,7 @@ pub(super) fn task_during_check(place: Place) -> String {
     format!(
         "milestone {} is new. While its checks run (Ctrl-C stops them), here is its task:\n{}    read: {}",
         place.index + 1,
-        wrapped(place.milestone.task),
+        task(place),
         section(place)
     )
 }
@@ -155,19 +200,48 @@ pub(crate) fn describe_broken_rule(case: &TestCase, run: &JobOutcome) -> String 
         + &format!("    read: {}\n", section(place))
 }
 
-/// Says where a task begins and what to read. Nothing has gone wrong, so it reports no failure.
+/// Says where a task begins and what to read. The code may only be missing, so a failure gets just a
+/// few rows, and no blame.
 fn new_task(unmet: &Unmet) -> String {
-    let start = match unmet.run.record.failure.as_ref().filter(|failure| is_todo_panic(failure)) {
-        Some(todo) => format!("Begin at the `todo!` in {}:{}.", todo.file, todo.line),
+    let failure = unmet.run.record.failure.as_ref();
+    let message = failure.map_or("", |failure| &failure.message);
+    let start = match failure.filter(|failure| is_todo_panic(failure)) {
+        Some(todo) => {
+            let function = message.split('`').nth(1).filter(|_| is_handout_todo_panic(todo));
+            let function = function.map(|name| format!(" of `{name}`")).unwrap_or_default();
+            format!("Begin at the `todo!`{function} in {}:{}.", todo.file, todo.line)
+        }
         None => format!(
-            "If you have already written it, this shows what is missing:\n    {}",
+            "So far, the test `{}` fails:\n{}If you have already written it, this says more:\n    {}",
+            unmet.job.case.name,
+            last_rows_of_story(message),
             check_command(unmet.place)
         ),
     };
     let prints = last_prints(unmet);
     let replay =
         if prints.is_empty() { String::new() } else { replay_line(&unmet.job, &unmet.run) + "\n" };
-    format!("{start}\n{prints}\n{replay}read:   {}\n", section(unmet.place))
+    let awaits = forgotten_awaits(unmet.place.step.lab());
+    format!("{start}\n{prints}{awaits}\n{replay}read:   {}\n", section(unmet.place))
+}
+
+/// Returns the beginning of a failure's message in a few rows. A long first line keeps its end,
+/// because a story ends with its result.
+fn last_rows_of_story(message: &str) -> String {
+    let mut story = message.lines().next().unwrap_or_default();
+    let mut text = wrapped(story);
+    while text.lines().count() > NEW_TASK_FAILURE_ROWS_MAX
+        && let Some((_, rest)) = story.split_once(". ").or_else(|| story.split_once(' '))
+    {
+        (story, text) = (rest, wrapped(&format!("… {rest}")));
+    }
+    for line in message.lines().skip(1).map(wrapped) {
+        if text.lines().count() + line.lines().count() > NEW_TASK_FAILURE_ROWS_MAX {
+            break;
+        }
+        text += &line;
+    }
+    text
 }
 
 /// Shows the end of what the failed run has printed, if anything. The prints of real processes are
@@ -355,7 +429,7 @@ fn earlier_step(checker: &Checker, step: &'static Step, is_deferred: bool) -> St
     let has_skips = checker.progress(step).is_some_and(|it| it.has_skipped_test());
     let result = if has_skips { "passed or were skipped" } else { "passed" };
     facts.extend(is_deferred.then(|| format!("the official tests {result} with earlier code")));
-    format!("Part {}, {}: {}\n", step.name, step.title, facts.join("; "))
+    printed_line(&format!("Part {}, {}: {}", step.name, step.title, facts.join("; ")))
 }
 
 /// Wraps a paragraph into indented lines.

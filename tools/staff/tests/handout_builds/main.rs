@@ -23,12 +23,14 @@
 //! | `warnings` | checks that the compiler warns of real mistakes |
 //! | `released` | builds the solutions and examples of the last release |
 //! | `updated` | builds a workspace of the last release after `make update` |
+//! | `guided` | fills in each guided lab milestone by milestone, unless `LAB_TEST_ONCE` is set |
 //! | `interrupts` | interrupts builds in the students' profile, unless `LAB_TEST_ONCE` is set |
 //! | `benchmark` | follows the manual's section about benchmarks, unless `LAB_TEST_ONCE` is set |
 
 mod benchmark;
 mod cargo_test;
 mod commands;
+mod guided;
 mod interrupts;
 mod journey;
 mod milestones;
@@ -119,6 +121,17 @@ fn the_manual_sets_up_a_task_for_a_benchmark() {
     if includes_repetitions() && is_check_selected("benchmark") {
         benchmark::check_task_for_benchmark();
     }
+}
+
+#[test]
+fn a_guided_lab_can_be_written_in_small_steps() {
+    let labs = Lab::ALL.into_iter().filter(|lab| lab.has_guided_style() && includes_repetitions());
+    let checks = labs.map(|lab| {
+        check(&format!("guided-{}", lab.name()), move |folder| {
+            guided::check_milestones(folder, lab);
+        })
+    });
+    run_selected_checks("guided", checks.collect());
 }
 
 #[test]
@@ -218,7 +231,8 @@ fn handouts_in_build_order() -> Vec<(String, HandoutScope)> {
 }
 
 /// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
-/// some, as in `PARTS='2A blank-3 2026 all-targets released updated no-guidance interrupts benchmark'`.
+/// some, as in `PARTS='2A blank-3 guided-4B 2026 all-targets released updated no-guidance interrupts
+/// benchmark'`.
 fn is_check_selected(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()

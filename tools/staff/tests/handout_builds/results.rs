@@ -36,13 +36,10 @@ pub(super) fn run_tests_and_check_results(workspace: &Workspace, scope: &Handout
     }
     for run in &to_be_written {
         match scope.style() {
-            HandoutStyle::Guided if parts[0] == "2C" && has_no_restart(run) => {
-                assert_eq!(run["status"], "passed", "{run:#}");
-            }
-            HandoutStyle::Guided
-                if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
+            _ if run["status"] == "passed" => {}
+            // A placeholder does not panic, but gives a wrong result or none.
+            HandoutStyle::Guided if run["failure"]["kind"] != "panic" => {}
             HandoutStyle::Guided => assert_fails_in_todo(workspace, lab, run),
-            HandoutStyle::Blank if run["status"] == "passed" => {}
             // The blank crates that are new in Spring 2026 leave their methods as `todo!`.
             HandoutStyle::Blank
                 if !lab.first_lab_with_same_solution().has_guided_style()
@@ -59,8 +56,7 @@ pub(super) fn run_tests_and_check_results(workspace: &Workspace, scope: &Handout
     (*failed.expect("a test of the first part should have failed")).clone()
 }
 
-/// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes
-/// no server in `TestReliableChurn2C`.
+/// Runs the tests with one seed, which is enough to check a handout's contents.
 fn run_tests_once(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let output =
         workspace.run_lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
@@ -68,16 +64,6 @@ fn run_tests_once(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let lines =
         printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
     lines.filter(|line| line["status"].is_string()).collect()
-}
-
-/// Returns whether this test of 2C never restarts a server, and so passes without persistence.
-fn has_no_restart(run: &Value) -> bool {
-    ["TestUnreliableAgree2C", "TestFigure8Unreliable2C"].iter().any(|name| run["test"] == *name)
-}
-
-/// Returns whether this test of 2C restarts servers at random. One run in ninety restarts none.
-fn restarts_by_chance(run: &Value) -> bool {
-    ["TestReliableChurn2C", "TestUnreliableChurn2C"].iter().any(|name| run["test"] == *name)
 }
 
 /// Asserts that the run failed in a `todo!` of the lab, and that the failure gives its location.

@@ -9,6 +9,7 @@ use std::{
     sync::OnceLock,
 };
 
+use milestones::{Function, Guide, milestones_of};
 use regex_lite::Regex;
 use run_protocol::course::Edition;
 use staff::handout::{
@@ -117,11 +118,12 @@ fn is_code(line: &str) -> bool {
 
 /// No line of a removed body remains in any file, whether as code, as a comment or as prose. Each
 /// line is counted in the reference, in the removed code and in the handout. It may remain only as
-/// often as it also occurs outside the removed code, and never in a page.
+/// often as it also occurs outside the removed code, and never in a page. The exception is a line
+/// that a placeholder needs too.
 #[test]
 fn no_line_of_the_solution_remains() {
     let workspace = find_workspace_root().expect("the tests run in the workspace");
-    for (part, _, handout) in guided_handouts() {
+    for (part, scope, handout) in guided_handouts() {
         let texts = file_texts(handout);
         let (code, pages): (Vec<_>, Vec<_>) = texts.iter().partition(|(path, _)| is_rust(path));
         let originals: Vec<String> = code
@@ -129,7 +131,12 @@ fn no_line_of_the_solution_remains() {
             .filter_map(|(path, _)| fs::read_to_string(workspace.join(path)).ok())
             .collect();
         let code: Vec<&String> = code.into_iter().map(|(_, text)| text).collect();
-        let lines = count_lines(handout.removed_code(), is_code);
+        let mut lines = count_lines(handout.removed_code(), is_code);
+        let placeholders =
+            guides_of(scope).flat_map(|it| it.writes).filter_map(|it| it.placeholder);
+        for line in placeholders.flat_map(str::lines) {
+            lines.remove(line.trim());
+        }
         assert!(lines.len() > 10, "{part}: only {} lines were cut", lines.len());
         let (original, left) =
             (count_lines(&originals, is_code), count_lines(code.iter().copied(), |_| true));
@@ -164,8 +171,8 @@ fn a_guided_handout_has_no_tests_of_optional_work() {
 #[test]
 fn every_marked_function_is_stubbed_out_or_removed() {
     let marker = Regex::new(r"(?m)^ *// lab: (\w+)").expect("a valid expression");
-    let todo = Regex::new(r#"(?:todo!\(\s*"|// You write this in )Lab \w+[:.] "#)
-        .expect("a valid expression");
+    let todo =
+        Regex::new(r#"(?:todo!\("|// )Lab \w+: (?:write|replace) "#).expect("a valid expression");
     for (part, scope, handout) in guided_handouts() {
         let (mut marked, mut stubs) = (0, 0);
         for (path, text) in
@@ -183,8 +190,65 @@ fn every_marked_function_is_stubbed_out_or_removed() {
             marked > 0 && marked == stubs,
             "{part}: {marked} functions are marked, {stubs} are cut"
         );
-        assert_eq!(handout.stubs().count(), stubs, "{part}: the page lists others");
+        let named: usize = guides_of(scope).map(|guide| guide.writes.len()).sum();
+        assert_eq!(named, stubs, "{part}: the milestones name others");
     }
+}
+
+fn guides_of(scope: &HandoutScope) -> impl Iterator<Item = &'static Guide> {
+    scope.steps().into_iter().flat_map(Guide::all_of).map(|(_, guide)| guide)
+}
+
+/// A milestone has at most five new functions, revises only earlier ones, and names only given
+/// items that the handout has.
+#[test]
+fn every_guided_milestone_names_its_functions() {
+    for scope in Lab::ALL.into_iter().filter_map(|lab| HandoutScope::guided(lab, None)) {
+        let count: usize = scope.steps().iter().map(|step| milestones_of(step).len()).sum();
+        assert_eq!(guides_of(&scope).count(), count, "{}", scope.lab());
+        let (texts, mut written) = (file_texts(handout_of(scope)), Vec::<&Function>::new());
+        let sources = texts.iter().filter(|(path, _)| is_rust(path) && !path.starts_with("tools"));
+        let code: String =
+            sources.flat_map(|(_, text)| text.lines().filter(|it| is_code(it))).collect();
+        for guide in guides_of(&scope) {
+            assert!(guide.writes.len() <= 5, "{guide:?}");
+            assert!(!guide.writes.is_empty() || !guide.revises.is_empty(), "{guide:?}");
+            assert!(
+                guide.revises.iter().all(|it| written.iter().any(|old| old.is(it))),
+                "{guide:?}"
+            );
+            written.extend(guide.writes);
+            for word in guide.given.iter().flat_map(|item| item.split("::")) {
+                assert!(code.contains(word), "{}: there is no {word}", guide.step);
+            }
+        }
+    }
+}
+
+/// No comment or page of a guided lab mentions a function or a folder that was left out.
+#[test]
+fn a_guided_lab_mentions_no_absent_code() {
+    let mut found = BTreeSet::new();
+    for (_, scope, handout) in guided_handouts() {
+        let helpers = handout.removed_code().iter().filter_map(|code| code.split_once("fn "));
+        let helpers = helpers.filter_map(|(_, rest)| rest.split(['(', '<']).next());
+        let absent: Vec<_> = helpers
+            .map(|name| format!("{name}`"))
+            .chain(["`helper`", "real/", "benches"].map(str::to_owned))
+            .collect();
+        let pages: Vec<_> = scope.steps().iter().map(|step| Path::new(step.page)).collect();
+        for (path, text) in file_texts(handout) {
+            let folder = Path::new(scope.lab().folder());
+            if path.starts_with(folder.join("src"))
+                || path == folder.join("README.md")
+                || pages.contains(&path)
+            {
+                let mentioned = absent.iter().filter(|name| text.contains(*name));
+                found.extend(mentioned.map(|name| format!("{}: {name}", path.display())));
+            }
+        }
+    }
+    assert!(found.is_empty(), "{found:#?}");
 }
 
 /// The crates that a lab builds on are the reference's, apart from the real servers. With

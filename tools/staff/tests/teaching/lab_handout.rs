@@ -42,8 +42,7 @@ fn existing_files_are_never_overwritten() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let out = folder.path().to_str().expect("the path is UTF-8");
     let printed = run_lab_expecting_code(0, &["handout", "--lab", "2", "--part", "2b", out]);
-    // Students run the printed command many times, so it must only run the tests.
-    assert!(printed.ends_with(&format!("then run: make -C {out} test-2B\n")), "{printed}");
+    assert!(printed.ends_with(&format!("then run: make -C {out} next\n")), "{printed}");
     let page = || fs::read(folder.path().join("HANDOUT.md")).expect("it is there");
     let before = page();
     assert_contains_all(

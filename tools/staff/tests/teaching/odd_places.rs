@@ -136,11 +136,8 @@ fn a_handout_is_made_and_its_first_command_runs() {
     let out =
         workspace.root().join(NAME_WITH_SPECIAL_CHARACTERS).join(NAME_WITH_SPECIAL_CHARACTERS);
     assert!(out.join("HANDOUT.md").is_file(), "{shown}");
-    assert_contains_all(
-        &workspace
-            .run(0, &format!("{} TEST=TestSnapshotBasic2D", report_field(&shown, "then run"))),
-        &["... Passed"],
-    );
+    let command = format!("{} ARGS=--milestone=trim-the-log", report_field(&shown, "then run"));
+    assert_contains_all(&workspace.run(0, &command), &["passed  2D"]);
     assert_contains_all(
         &workspace.run(2, "make handout LAB=2 OUT=ODD/ODD"),
         &[NAME_WITH_SPECIAL_CHARACTERS, "exists and is not empty"],

@@ -30,7 +30,7 @@ fn a_lab_silences_only_the_warnings_about_unwritten_code_and_style() {
     for (part, scope, handout) in all_handouts() {
         let mut expected = BTreeSet::from(["dead_code", "unreachable_pub"]);
         if scope.style() == HandoutStyle::Guided {
-            expected.extend(["unused_imports", "unused_mut", "unused_variables"]);
+            expected.extend(["unused_imports", "unused_mut"]);
         }
         for lab in scope.students_labs() {
             let manifest = text_of(handout, &format!("{}/Cargo.toml", lab.folder()));

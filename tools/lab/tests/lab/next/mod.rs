@@ -34,7 +34,8 @@ fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
             rule.statement,
             "The request was late. An entry was lost.",
             &format!("replay: make test-2A TEST={test} SEED=13 to skip "),
-            &format!(".md#{} then: make next", milestone.section),
+            &format!(".md#{} Milestone 2 of part 2A has passed before", milestone.section),
+            "then: make next",
         ],
     );
 }
@@ -249,16 +250,15 @@ fn a_panic_or_a_hang_is_a_failure_even_in_a_new_milestone() {
         ("panic", 1, ["not reached yet", "index out of bounds", "its code is missing"]),
         ("hang", 1, ["not reached yet", "no progress", "report: "]),
         ("todo", 0, ["is next", "the `todo!` in raft/src/lib.rs:7", "[>] 2. "]),
-        ("fail", 0, ["is next", "ARGS=--milestone=", "[>] 2. "]),
+        ("fail", 0, ["is next", "ARGS=--milestone=", "The request was late."]),
     ] {
         let workspace = Workspace::new(true);
         workspace.edit(RAFT, &source(&format!("{test}:*"), result));
         for _ in 0..2 {
             let screen = workspace.expect(code, "next 2A");
             assert_contains_all(&screen, &[&expected[..], &[".md#"]].concat());
-            for of_failure in ["replay: ", "test `"] {
-                assert_eq!(screen.contains(of_failure), code == 1, "{screen}");
-            }
+            assert_eq!(screen.contains("replay: "), code == 1, "{screen}");
+            assert_eq!(screen.contains("test `"), result != "todo", "{screen}");
         }
         if result == "fail" {
             workspace.edit(RAFT, &(source(&format!("{test}:*"), result) + "# an attempt\n"));
