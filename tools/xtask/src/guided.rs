@@ -11,6 +11,10 @@ use crate::{
     workspace::{first_step_to_write, is_guided},
 };
 
+/// The environment variable with the driver's path, which `lab next` starts again for the unit tests
+/// once every milestone is reached. Each program replaces the other, so signals reach the right one.
+pub const DRIVER_FOR_UNIT_TESTS_VARIABLE: &str = "LAB_DRIVER_FOR_UNIT_TESTS";
+
 /// Returns the lines that name the functions of a milestone. There are none unless `root` is a
 /// guided handout whose lab still has these functions.
 pub fn describe_functions(root: &Path, step: &Step, milestone: &Milestone) -> String {

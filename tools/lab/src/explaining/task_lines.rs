@@ -108,7 +108,7 @@ fn thin_out_earlier_labs(all: &mut Vec<&TaskLocation>, tested: &Lab, are_in_ques
 fn waits_in_given_code(tasks: &TaskLocation) -> bool {
     let Some((file, line)) = &tasks.solution_line else { return false };
     matches!(tasks.state, TaskState::Idle | TaskState::Active)
-        && source_line(file, *line).is_some_and(|code| workspace::was_handed_out(file, &code))
+        && workspace::is_given_line(file, *line)
 }
 
 /// Returns a line for all tasks that the failure itself does not list, for the full report.
@@ -169,13 +169,9 @@ pub(crate) fn quote_panicking_line(record: &RunRecord, failure: &Failure) -> Str
 
 /// Returns a line of a source file in backquotes, or `None` if it cannot be read.
 fn quote_line(file: &str, line: u32) -> Option<String> {
-    Some(format!("`{}`", trace::truncate_with_ellipsis(&source_line(file, line)?, CODE_CHARS_MAX)))
-}
-
-/// Returns a line of a source file without its indentation.
-fn source_line(file: &str, line: u32) -> Option<String> {
     let source = fs::read_to_string(workspace::find_root()?.join(file)).ok()?;
-    Some(source.lines().nth(usize::try_from(line).ok()?.checked_sub(1)?)?.trim().to_owned())
+    let code = source.lines().nth(usize::try_from(line).ok()?.checked_sub(1)?)?;
+    Some(format!("`{}`", trace::truncate_with_ellipsis(code.trim(), CODE_CHARS_MAX)))
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ mod screen;
 mod status_line;
 mod walk;
 
-use std::io;
+use std::{env, io, os::unix::process::CommandExt, process::Command};
 
 use progress::{Mark, Outcome};
 use run_protocol::{
@@ -150,7 +150,9 @@ async fn show_next_milestone(
     kind: WorkspaceKind,
 ) -> io::Result<u8> {
     let Some(mut stop) = walk::first_open_milestone(checker, steps).await? else {
-        return print_line(&screen::all_reached(checker, steps, kind)).map(|()| PASSED);
+        print_line(&screen::all_reached(checker, steps, kind))?;
+        return env::var_os(workspace::DRIVER_FOR_UNIT_TESTS_VARIABLE)
+            .map_or(Ok(PASSED), |driver| Err(Command::new(driver).args(["next", "--"]).exec()));
     };
     let is_task = stop.outcome == Outcome::NotBegun;
     if !is_task {

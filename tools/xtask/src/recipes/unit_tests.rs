@@ -16,7 +16,10 @@ const NAMED_TESTS_MAX: usize = 6;
 
 /// Prints which unit tests of `lab` fail. That is no error, because they decide no milestone.
 pub(super) fn name_failures(build: &BuildConfiguration, lab: &Lab) -> Result {
-    print_to_stderr("\nRunning the lab's unit tests. They change no tick and no points.");
+    print_to_stderr(
+        "\nRunning the lab's unit tests. They change no tick and no points, so you may\n\
+        stop them with Ctrl-C.",
+    );
     let arguments = ["-p", lab.solution, "--tests", "--no-fail-fast", "--"];
     let mut cargo = build.cargo_command("test");
     cargo.args(arguments).args(["--skip", OFFICIAL_TESTS_PREFIX]);
