@@ -73,7 +73,7 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     }
     let is_linked = stop.unmet.broken_rule().is_some_and(|(place, _)| place == stop.unmet.place);
     // The checklist and the task have usually scrolled off the screen, so repeat their essentials.
-    let advice = if stop.outcome == Outcome::Broken { " Check your last edit." } else { "" };
+    let advice = if stop.outcome == Outcome::Broken { " An edit may be why." } else { "" };
     let mut last_lines =
         printed_line(&format!("Milestone {} of part {} {state}.{advice}", index + 1, step.name));
     if stop.may_be_unwritten {
