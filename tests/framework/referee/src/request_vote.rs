@@ -213,7 +213,11 @@ fn examine_vote_refusal(
         && !is_behind
         && !may_have_unseen_entries(voter, last)
     {
-        group.servers[call.to].refusals.push((call.from, term, at));
+        // Some tests ignore violations, so an impossible request must be the suspicion too.
+        match check_last_term(group, call.from, last) {
+            Some(wrong) => group.suspicions.record(call.from, at, Rule::FreeVote, || wrong.why),
+            None => group.servers[call.to].refusals.push((call.from, term, at)),
+        }
     }
 }
 

@@ -195,3 +195,17 @@ fn a_silent_server_is_not_said_to_have_begun_no_election() {
     let why = found.expect("the silence is suspicious").why;
     assert!(why.contains("has sent no request for a vote") && !why.contains("election"), "{why}");
 }
+
+#[test]
+fn a_voter_is_not_suspected_for_refusing_an_impossible_request() {
+    let mut run = RefereedGroup::new();
+    run.elect(1, 1, (0, 0));
+    run.exchange_append_entries(1, 2, &append_request(1, (0, 0), &[], 0), true);
+    for term in [3, 4] {
+        let request = Vote { term, last_log_index: 1, last_log_term: 0 };
+        run.exchange(0, 2, &request, &Voted { term, vote_granted: false });
+    }
+    let found = run.referee.likely_cause_of_failure(Duration::from_millis(500));
+    let why = found.expect("the request is suspicious").why;
+    assert!(why.contains("server 0 asks for votes with last index 1 and last term 0"), "{why}");
+}
