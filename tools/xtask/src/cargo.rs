@@ -29,6 +29,17 @@ pub fn last_executable(messages: &[u8]) -> Option<PathBuf> {
         .find_map(|line| Json::parse(line)?.string("executable").map(PathBuf::from))
 }
 
+/// Returns the test executables in the output of a cargo command run with [`JSON_MESSAGES_FLAG`].
+pub fn test_executables(messages: &[u8]) -> Vec<PathBuf> {
+    let messages = String::from_utf8_lossy(messages);
+    let is_test = |artifact: &Json| artifact.field("profile").is_some_and(|it| it.is_true("test"));
+    let tests = messages.lines().filter_map(Json::parse).filter(is_test);
+    let mut executables: Vec<_> =
+        tests.filter_map(|artifact| artifact.string("executable").map(PathBuf::from)).collect();
+    executables.sort();
+    executables
+}
+
 /// What `cargo metadata` reports about a workspace.
 #[derive(Clone, Debug)]
 pub struct Metadata {

@@ -44,10 +44,23 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
     let screen = run_make(workspace, 0, &["next", "SEED=1"]);
     assert_contains_all(&screen, &["passes its official tests", "They pass."]);
 
-    let test = workspace.folder.join(lab.folder()).join("tests/failing.rs");
-    fs::write(test, "//! Fails.\n\n#[test]\nfn planted() {\n    panic!()\n}\n")
-        .expect("it is written");
-    assert_contains_all(&run_make(workspace, 0, &["next"]), &["1 of them failed:\n    planted\n"]);
+    check_unit_test(workspace, lab, "panic!()", "1 of them did not pass:\n    planted\n");
+    // The other outcomes do not depend on the lab, and a hang takes a minute.
+    if lab == Lab::SHARDCTRLER {
+        check_unit_test(workspace, lab, "missing()", "They do not compile.");
+        check_unit_test(workspace, lab, "std::process::abort()", "One of them has crashed.");
+        let hang = "loop { std::thread::park() }";
+        check_unit_test(workspace, lab, hang, "planted (stopped after a minute)\n");
+    }
+}
+
+/// Adds a unit test with this body to a finished lab, and checks that `make next` reports it and
+/// still succeeds.
+fn check_unit_test(workspace: &Workspace, lab: Lab, body: &str, expected: &str) {
+    let path = workspace.folder.join(lab.folder()).join("tests/planted.rs");
+    fs::write(path, format!("//! Fails.\n\n#[test]\nfn planted() {{\n    {body}\n}}\n"))
+        .expect("it can be written");
+    assert_contains_all(&run_make(workspace, 0, &["next"]), &[expected]);
 }
 
 /// Gives the workspace our functions of its first `reached` milestones.
