@@ -22,18 +22,17 @@ pub fn find_root() -> Option<PathBuf> {
     here.ancestors().find(is_root).map(Path::to_owned)
 }
 
-/// Returns whether the workspace is a guided handout that came with this line of `file`, outside the
-/// functions that the learner writes.
-pub fn is_given_line(file: &str, line: u32) -> bool {
-    let Some(root) = find_root().filter(|root| is_guided(root)) else { return false };
-    let source = fs::read_to_string(root.join(file)).unwrap_or_default();
-    let lines: Vec<&str> = source.lines().take(line as usize).map(str::trim).collect();
-    let above_function = lines.iter().rev().skip_while(|it| !it.contains("fn ")).skip(1);
-    if above_function.take_while(|it| it.starts_with("//")).any(|it| it.starts_with("// lab:")) {
-        return false;
-    }
+/// Returns the text of a file in the workspace, which is empty if the file cannot be read.
+pub fn read_source(file: &str) -> String {
+    find_root().and_then(|root| fs::read_to_string(root.join(file)).ok()).unwrap_or_default()
+}
+
+/// Returns the text that `file` had when it was handed out, or `None` if the workspace is not a
+/// guided handout that came with this file.
+pub fn read_guided_original(file: &str) -> Option<String> {
+    let root = find_root().filter(|root| is_guided(root))?;
     let mut tar = Command::new("tar");
     tar.args(["-xzOf", ORIGINAL_FILES_ARCHIVE, "--", file]).current_dir(root);
-    let original = tar.output().map(|tar| tar.stdout).unwrap_or_default();
-    String::from_utf8_lossy(&original).lines().any(|it| Some(&it.trim()) == lines.last())
+    let output = tar.output().ok().filter(|output| output.status.success())?;
+    Some(String::from_utf8_lossy(&output.stdout).into_owned())
 }

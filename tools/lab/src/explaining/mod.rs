@@ -5,4 +5,5 @@ pub(crate) mod failure;
 pub(crate) mod last_events;
 pub(crate) mod last_screen;
 pub(crate) mod screen;
+pub(crate) mod source_functions;
 pub(crate) mod task_lines;

@@ -1,8 +1,6 @@
 //! Chooses the waiting and cancelled tasks that a report shows, and quotes their source lines and
 //! that of a panic.
 
-use std::fs;
-
 use diagnosis::Diagnosis;
 use run_protocol::{
     Failure, FailureKind, RunRecord, Symptom, TaskLocation, TaskState,
@@ -14,7 +12,10 @@ use runner::{
     workspace,
 };
 
-use crate::explaining::screen::{Explanation, Part};
+use crate::explaining::{
+    screen::{Explanation, Part},
+    source_functions::is_given_line,
+};
 
 /// The maximum number of characters that are quoted of a source line.
 const CODE_CHARS_MAX: usize = 70;
@@ -103,12 +104,13 @@ fn thin_out_earlier_labs(all: &mut Vec<&TaskLocation>, tested: &Lab, are_in_ques
     }
 }
 
-/// Returns whether tasks merely wait at a line that a guided handout came with, as its loops
-/// always do.
+/// Returns whether these tasks wait, without being blocked, at a line that a guided handout came
+/// with. The given loops wait there in every correct run too.
 fn waits_in_given_code(tasks: &TaskLocation) -> bool {
     let Some((file, line)) = &tasks.solution_line else { return false };
     matches!(tasks.state, TaskState::Idle | TaskState::Active)
-        && workspace::is_given_line(file, *line)
+        && workspace::read_guided_original(file)
+            .is_some_and(|original| is_given_line(&workspace::read_source(file), *line, &original))
 }
 
 /// Returns a line for all tasks that the failure itself does not list, for the full report.
@@ -169,7 +171,7 @@ pub(crate) fn quote_panicking_line(record: &RunRecord, failure: &Failure) -> Str
 
 /// Returns a line of a source file in backquotes, or `None` if it cannot be read.
 fn quote_line(file: &str, line: u32) -> Option<String> {
-    let source = fs::read_to_string(workspace::find_root()?.join(file)).ok()?;
+    let source = workspace::read_source(file);
     let code = source.lines().nth(usize::try_from(line).ok()?.checked_sub(1)?)?;
     Some(format!("`{}`", trace::truncate_with_ellipsis(code.trim(), CODE_CHARS_MAX)))
 }

@@ -5,7 +5,7 @@ use progress::{Mark, Outcome, checklist, lab_heading};
 use run_protocol::{Clock, FailureKind, TestCase, course::Step, shell::variables_for_make_command};
 use runner::{
     compiler_warnings::forgotten_awaits,
-    failure::{is_handout_todo_panic, is_todo_panic},
+    failure::is_todo_panic,
     output::{TERMINAL_COLUMNS, indented, wrap},
     words::repetition_label,
     workspace::{self, WorkspaceKind},
@@ -20,6 +20,7 @@ use crate::{
     explaining::{
         failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
         screen::{printed_line, rows_left},
+        source_functions::function_at,
     },
     running::{blocking_call::note_for_last_screen, plan::runs_programs, report::JobOutcome},
 };
@@ -54,7 +55,7 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
         Outcome::Failed => "is not reached yet",
         Outcome::NotBegun | Outcome::Reached => "is next",
     };
-    // The functions of a milestone that has passed before are no likelier to be wrong than others.
+    // If a milestone has passed before, an edit of any function may have broken it, so list none.
     let task = match stop.outcome {
         Outcome::Broken => wrapped(stop.unmet.place.milestone.task),
         _ => task(stop.unmet.place),
@@ -73,7 +74,7 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     }
     let is_linked = stop.unmet.broken_rule().is_some_and(|(place, _)| place == stop.unmet.place);
     // The checklist and the task have usually scrolled off the screen, so repeat their essentials.
-    let advice = if stop.outcome == Outcome::Broken { " An edit may be why." } else { "" };
+    let advice = if stop.outcome == Outcome::Broken { " Did an edit break it?" } else { "" };
     let mut last_lines =
         printed_line(&format!("Milestone {} of part {} {state}.{advice}", index + 1, step.name));
     if stop.may_be_unwritten {
@@ -204,17 +205,17 @@ pub(crate) fn describe_broken_rule(case: &TestCase, run: &JobOutcome) -> String 
 /// few rows, and no blame.
 fn new_task(unmet: &Unmet) -> String {
     let failure = unmet.run.record.failure.as_ref();
-    let message = failure.map_or("", |failure| &failure.message);
     let start = match failure.filter(|failure| is_todo_panic(failure)) {
         Some(todo) => {
-            let function = message.split('`').nth(1).filter(|_| is_handout_todo_panic(todo));
-            let function = function.map(|name| format!(" of `{name}`")).unwrap_or_default();
+            let source = workspace::read_source(&todo.file);
+            let function = function_at(&source, todo.line).map(|name| format!(" of `{name}`"));
+            let function = function.unwrap_or_default();
             format!("Begin at the `todo!`{function} in {}:{}.", todo.file, todo.line)
         }
         None => format!(
             "So far, the test `{}` fails:\n{}If you have already written it, this says more:\n    {}",
             unmet.job.case.name,
-            last_rows_of_story(message),
+            message_in_few_rows(failure.map_or("", |failure| &failure.message)),
             check_command(unmet.place)
         ),
     };
@@ -225,9 +226,9 @@ fn new_task(unmet: &Unmet) -> String {
     format!("{start}\n{prints}{awaits}\n{replay}read:   {}\n", section(unmet.place))
 }
 
-/// Returns the beginning of a failure's message in a few rows. A long first line keeps its end,
-/// because a story ends with its result.
-fn last_rows_of_story(message: &str) -> String {
+/// Returns the first lines of a failure's message that fit into a few rows. A long first line loses
+/// its beginning, because a test lists its steps there, and ends with the wrong result.
+fn message_in_few_rows(message: &str) -> String {
     let mut story = message.lines().next().unwrap_or_default();
     let mut text = wrapped(story);
     while text.lines().count() > NEW_TASK_FAILURE_ROWS_MAX
