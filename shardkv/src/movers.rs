@@ -104,7 +104,7 @@ impl<R: Replicated> Shared<R> {
         Some(())
     }
 
-    /// Records a step of a transfer for `make logs` and `make view`, which is optional.
+    /// Records a step of a transfer for `make logs` and `make view`. No test requires these records.
     fn trace_transfer_step(&self, HandOver { num, shard }: HandOver, bytes: usize, step: &str) {
         tracing::trace!(target: "shardkv", topic = "SHARD", server = &*self.name, gid = self.gid, num, shard, bytes, "{step}");
     }

@@ -11,8 +11,9 @@ use crate::{
     workspace::{first_step_to_write, is_guided},
 };
 
-/// The environment variable with the driver's path, which `lab next` starts again for the unit tests
-/// once every milestone is reached. Each program replaces the other, so signals reach the right one.
+/// The environment variable with the driver's path. Once every milestone is reached, `lab next`
+/// replaces itself with the driver, which runs the unit tests. The driver cannot wait for `lab`
+/// instead, because a signal for `make` would then not reach `lab`.
 pub const DRIVER_FOR_UNIT_TESTS_VARIABLE: &str = "LAB_DRIVER_FOR_UNIT_TESTS";
 
 /// Returns the lines that name the functions of a milestone. There are none unless `root` is a

@@ -42,8 +42,8 @@ pub(crate) fn rows_left(texts: &[&str]) -> usize {
     SCREEN_ROWS.saturating_sub(texts.iter().map(|text| rows_of(&text.replace(ignored, ""))).sum())
 }
 
-/// Returns a line of prose as it is printed, with its line break. A terminal would break a long line
-/// inside a word, but a script gets it whole.
+/// Returns a line of prose with its line break. On a terminal, which would break a long line inside
+/// a word, the line is wrapped. Other output keeps it whole, so that scripts can search it.
 pub(crate) fn printed_line(line: &str) -> String {
     let is_terminal = io::stdout().is_terminal() && !cfg!(test);
     if is_terminal { wrapped_at_words(line) } else { format!("{line}\n") }

@@ -175,6 +175,21 @@ fn the_last_screen_holds_a_panic_and_its_line_among_long_prints() {
     }
 }
 
+#[test]
+fn a_forgotten_await_is_named_even_if_the_checks_pass() {
+    let workspace = Workspace::new(true);
+    let warnings = format!(
+        "raft {RAFT}:3: unused `Sleep`; futures do nothing unless you `.await` or poll them\n\
+         raft {RAFT}:4: unused variable: `reply`\n"
+    );
+    for code in [source("*2B:*", "todo"), String::new()] {
+        workspace.edit(RAFT, &code);
+        let (status, screen) = workspace.run_after_compiler_warnings("next 2", &warnings);
+        assert_contains_all(&last_screen(&screen), &["lib.rs:3 does nothing, because it lacks"]);
+        assert!(status == Some(0) && !screen.contains("lib.rs:4"), "{screen}");
+    }
+}
+
 /// The first run fails at once, and its traced repetition does something else.
 #[test]
 fn a_panic_is_shown_whether_or_not_it_repeats() {
