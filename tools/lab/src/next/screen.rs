@@ -55,7 +55,7 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
         Outcome::Failed => "is not reached yet",
         Outcome::NotBegun | Outcome::Reached => "is next",
     };
-    // If a milestone has passed before, an edit of any function may have broken it, so list none.
+    // List no functions for a milestone that has passed before, because any edit may have broken it.
     let task = match stop.outcome {
         Outcome::Broken => wrapped(stop.unmet.place.milestone.task),
         _ => task(stop.unmet.place),
@@ -98,7 +98,7 @@ fn unseen_milestones(checker: &Checker) -> String {
     if list.is_empty() || !is_guided {
         return String::new();
     }
-    let sentence = format!("Your code already passes {list}. The page explains why.");
+    let sentence = format!("Your code also passes {list}. Read about that on the page anyway.");
     wrap(&sentence, "", "", TERMINAL_COLUMNS)
 }
 

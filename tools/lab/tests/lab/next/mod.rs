@@ -176,6 +176,22 @@ fn the_last_screen_holds_a_panic_and_its_line_among_long_prints() {
 }
 
 #[test]
+fn a_guided_lab_names_the_milestones_that_pass_along_with_a_task() {
+    let workspace = Workspace::new(true);
+    workspace.write("Cargo.toml", "metadata = { course = \"2022\", style = \"guided\" }");
+    let stop_at = |index| {
+        workspace.edit(RAFT, &source(&format!("{}:*", rule_of_milestone(index).2), "todo"));
+        unwrapped(&workspace.expect(0, "next 2A"))
+    };
+    let first = stop_at(1);
+    assert!(!first.contains("also passes"), "milestone 1 may have been given: {first}");
+    assert_contains_all(
+        &stop_at(3),
+        &["also passes milestone 3 of part 2A.", "Milestone 4 is next"],
+    );
+}
+
+#[test]
 fn a_forgotten_await_is_named_even_if_the_checks_pass() {
     let workspace = Workspace::new(true);
     let warnings = format!(
