@@ -63,7 +63,7 @@ impl Core {
     ///
     /// More.
     pub fn vote(&mut self, (a, b): Pair) -> bool {
-        let _ = (a, b);
+        let _ = (&a, &b); // Delete this line first.
         todo!(\"Lab 2A: write `vote` for milestone 3\")
     }
 
@@ -71,7 +71,7 @@ impl Core {
     /// Appends.
     fn append(&mut self, from: u8, to: u8) {
         // Lab 2B: replace this placeholder for milestone 3.
-        let _ = from;
+        let _ = &from; // Delete this line first.
         let n = to;
         n
     }
