@@ -36,10 +36,19 @@ pub(super) fn run_tests_and_check_results(workspace: &Workspace, scope: &Handout
     }
     for run in &to_be_written {
         match scope.style() {
-            _ if run["status"] == "passed" => {}
-            // A placeholder does not panic, but gives a wrong result or none.
-            HandoutStyle::Guided if run["failure"]["kind"] != "panic" => {}
+            // These two tests restart no server. The second needs the fast backup of 2C.
+            HandoutStyle::Guided if parts[0] == "2C" && run["test"] == "TestUnreliableAgree2C" => {
+                assert_eq!(run["status"], "passed", "{run:#}");
+            }
+            HandoutStyle::Guided
+                if parts[0] == "2C" && run["test"] == "TestFigure8Unreliable2C" =>
+            {
+                assert_fails_in_test_assertion(run);
+            }
+            HandoutStyle::Guided
+                if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
             HandoutStyle::Guided => assert_fails_in_todo(workspace, lab, run),
+            HandoutStyle::Blank if run["status"] == "passed" => {}
             // The blank crates that are new in Spring 2026 leave their methods as `todo!`.
             HandoutStyle::Blank
                 if !lab.first_lab_with_same_solution().has_guided_style()
@@ -56,7 +65,8 @@ pub(super) fn run_tests_and_check_results(workspace: &Workspace, scope: &Handout
     (*failed.expect("a test of the first part should have failed")).clone()
 }
 
-/// Runs the tests with one seed, which is enough to check a handout's contents.
+/// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes
+/// no server in `TestReliableChurn2C`.
 fn run_tests_once(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let output =
         workspace.run_lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
@@ -64,6 +74,11 @@ fn run_tests_once(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let lines =
         printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
     lines.filter(|line| line["status"].is_string()).collect()
+}
+
+/// Returns whether this test of 2C restarts servers at random. One run in ninety restarts none.
+fn restarts_by_chance(run: &Value) -> bool {
+    ["TestReliableChurn2C", "TestUnreliableChurn2C"].iter().any(|name| run["test"] == *name)
 }
 
 /// Asserts that the run failed in a `todo!` of the lab, and that the failure gives its location.
