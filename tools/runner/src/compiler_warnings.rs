@@ -22,9 +22,9 @@ pub fn lines_for_report(case: &TestCase) -> String {
     text
 }
 
-/// Returns a line for each of the first futures that the code of `lab` creates and never awaits,
-/// because such a mistake may pass many checks. The compiler has no separate lint for it, so it is
-/// recognised by the note of `unused_must_use`, whose text a test of `xtask` checks.
+/// Returns warnings about futures that the code of `lab` never awaits, because this mistake may pass
+/// many checks. The compiler has no separate lint for futures, so this function looks for the note
+/// that `unused_must_use` adds. A test of `xtask` checks the text of that note.
 pub fn forgotten_awaits(lab: &Lab) -> String {
     let all = env::var(COMPILER_WARNINGS_VARIABLE).unwrap_or_default();
     let warnings = of_crate(&all, lab.solution).filter(|line| line.contains("`.await`"));

@@ -28,7 +28,7 @@ pub fn describe_functions(root: &Path, step: &Step, milestone: &Milestone) -> St
     let revises = guide.revises_in(&own_steps);
     let exists = |function: &Function| {
         let source = read_text(&root.join(lab.solution_folder).join("src").join(function.file));
-        source.contains(&format!("fn {}", function.name))
+        ['(', '<'].iter().any(|next| source.contains(&format!("fn {}{next}", function.name)))
     };
     if own_steps.iter().all(|own| *own != step) || !guide.writes.iter().chain(&revises).all(exists)
     {

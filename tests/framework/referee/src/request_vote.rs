@@ -213,7 +213,7 @@ fn examine_vote_refusal(
         && !is_behind
         && !may_have_unseen_entries(voter, last)
     {
-        // Some tests ignore violations, so an impossible request must be the suspicion too.
+        // Some tests ignore violations, so also suspect a candidate whose request is invalid.
         match check_last_term(group, call.from, last) {
             Some(wrong) => group.suspicions.record(call.from, at, Rule::FreeVote, || wrong.why),
             None => group.servers[call.to].refusals.push((call.from, term, at)),

@@ -86,8 +86,9 @@ pub(super) fn name_failures(build: &BuildConfiguration, lab: &Lab) -> Result {
         Some(first) => {
             let named: Vec<_> =
                 failed.iter().take(NAMED_TESTS_MAX).map(FailedTest::describe).collect();
+            // A hang or a crash leaves other tests without a result.
             print(format_args!(
-                "{} of them did not pass:\n{}\
+                "At least {} of them did not pass:\n{}\
                  Some also check choices that the functions' documentation describes, and that no\n\
                  official test needs. To run the first one:\n    {command} -- {}",
                 failed.len(),
