@@ -1,8 +1,6 @@
 //! Keeps a service whose types [`labgob`] cannot read back from losing data or retrying forever.
 //! The lab provides this file, and its own types pass every check.
 
-use std::fmt::Display;
-
 use labgob::{DecodeError, Decoder, VariantDigest};
 
 use crate::{machine::StateMachine, session::ExactlyOnce};
@@ -82,7 +80,9 @@ fn restore(machine: &mut impl StateMachine, snapshot: &[u8]) -> Result<(), Decod
 /// Panics if the snapshot cannot be read, because a server that has lost its state must not take
 /// part.
 pub fn restore_or_panic(machine: &mut impl StateMachine, snapshot: &[u8]) {
-    restore(machine, snapshot).unwrap_or_else(|error| unreadable("snapshot", error));
+    const UNREADABLE: &str =
+        "this service cannot read its snapshot, perhaps because a stored type has changed";
+    restore(machine, snapshot).unwrap_or_else(|error| panic!("{UNREADABLE}: {error}"));
 }
 
 /// Restores `machine` from a snapshot whose variants have the digest `written`.
@@ -95,11 +95,4 @@ pub fn restore_on_trial<S: StateMachine>(machine: &mut S, snapshot: &[u8], writt
     let mut again = Vec::with_capacity(snapshot.len());
     let ((), restored) = VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut again));
     written.check_decoded::<S>(restored).expect(UNREADABLE);
-}
-
-/// Panics because the log or a snapshot cannot be decoded.
-pub(crate) fn unreadable(data: &str, error: impl Display) -> ! {
-    panic!(
-        "this service cannot read its {data}, perhaps because a stored type has changed: {error}"
-    )
 }
