@@ -55,10 +55,10 @@ impl fmt::Display for WidthTooSmallError {
 impl std::error::Error for WidthTooSmallError {}
 
 impl<'a> Layout<'a> {
-    /// Chooses the layout: one column per server, or a list.
+    /// Chooses the layout: one column per server if they fit, and otherwise a list.
     ///
     /// # Errors
-    /// Fails if the columns do not fit.
+    /// Fails if the columns do not fit into the width that the user has asked for.
     pub(super) fn new(
         trace: &'a Trace,
         servers: &[String],
@@ -70,10 +70,7 @@ impl<'a> Layout<'a> {
         let column =
             (width.saturating_sub(TIME_WIDTH) / servers.len().max(1)).min(COLUMN_WIDTH_MAX);
         let fits = column >= COLUMN_WIDTH_MIN;
-        // With `--first-bad`, or for a job's many processes, fall back to a list if the columns do
-        // not fit. But if the user gave a `--width` that is too narrow, report an error.
-        let may_fall_back = question.first_bad || trace.has_processes();
-        let list = question.list || (may_fall_back && question.width.is_none() && !fits);
+        let list = question.list || (question.width.is_none() && !fits);
         if !fits && !list {
             return Err(WidthTooSmallError { width, servers: servers.len() });
         }

@@ -241,10 +241,9 @@ fn the_trace_contains_the_message_of_a_failed_check() {
     assert!(page.contains("FAILURE: one is not two") && !page.contains("\"failure\":null"));
 }
 
-/// Checks that `--first-bad` works even if the servers' columns do not fit. A trace of Lab 4B has
-/// twelve servers, which is too many for any terminal.
+/// A trace of Lab 4B has twelve servers, which is too many for any terminal.
 #[test]
-fn the_first_bad_event_is_shown_even_if_the_columns_do_not_fit() {
+fn events_are_listed_if_the_columns_do_not_fit() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let run = Command::new(test_support::lab_program_path())
@@ -253,6 +252,7 @@ fn the_first_bad_event_is_shown_even_if_the_columns_do_not_fit() {
     assert!(run.expect("lab can be run").status.success());
     let found = run_lab_logs(&["--first-bad", &file]);
     assert_eq!(found.status.code(), Some(0), "{}", stderr(&found));
+    assert_eq!(stdout(&run_lab_logs(&[&file])), stdout(&run_lab_logs(&["--list", &file])));
     let narrow = run_lab_logs(&["--first-bad", "--width", "100", &file]);
     assert_eq!(narrow.status.code(), Some(2), "a --width that is too narrow must be an error");
 }
