@@ -210,10 +210,10 @@ fn new_task(unmet: &Unmet) -> String {
             let source = workspace::read_source(&todo.file);
             let function = function_at(&source, todo.line).map(|name| format!(" of `{name}`"));
             let function = function.unwrap_or_default();
-            format!("Begin at the `todo!`{function} in {}:{}.", todo.file, todo.line)
+            printed_line(&format!("Begin at the `todo!`{function} in {}:{}.", todo.file, todo.line))
         }
         None => format!(
-            "So far, the test `{}` fails:\n{}If you have already written it, this says more:\n    {}",
+            "So far, the test `{}` fails:\n{}If you have already written it, this says more:\n    {}\n",
             unmet.job.case.name,
             message_in_few_rows(failure.map_or("", |failure| &failure.message)),
             check_command(unmet.place)
@@ -223,7 +223,7 @@ fn new_task(unmet: &Unmet) -> String {
     let replay =
         if prints.is_empty() { String::new() } else { replay_line(&unmet.job, &unmet.run) + "\n" };
     let awaits = forgotten_awaits(unmet.place.step.lab());
-    format!("{start}\n{prints}{awaits}\n{replay}read:   {}\n", section(unmet.place))
+    format!("{start}{prints}{awaits}\n{replay}read:   {}\n", section(unmet.place))
 }
 
 /// Returns the first lines of a failure's message that fit into a few rows. A long first line loses
