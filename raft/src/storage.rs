@@ -20,8 +20,9 @@ const ENTRY_TAG: Tag = Tag::new("raft::log::Entry");
 // lab: 2C
 /// Saves the changes to the *Persistent state* of Figure 2 and to the snapshot, in one atomic step.
 ///
-/// A [`Change`] numbers the records by log index. It keeps those after the snapshot and before
-/// `persist.from`, and appends the new entries. The head and each record are encoded by their tag.
+/// A [`Change`] has the fields `head`, `keep`, `append` and `snapshot`. It numbers the records by
+/// log index, so `keep` starts just after the snapshot, or at 1, and ends before `persist.from`. The
+/// head and each record are encoded by their tag.
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
@@ -50,7 +51,7 @@ fn encode_entries(entries: &[Entry]) -> Vec<Bytes> {
 
 // lab: 2C
 /// Reads the *Persistent state* of Figure 2 and the snapshot, as [`save`] has written them. A
-/// leader needs the snapshot in order to send it.
+/// leader needs the snapshot in order to send it. A server's first start does not call this function.
 ///
 /// Panics if they cannot be decoded, because a server that has lost part of its state must not take
 /// part.

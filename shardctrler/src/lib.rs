@@ -67,7 +67,7 @@
 //! | All configurations are kept, and none changes. | `ShardCtrler::apply` only appends. |
 //! | The assignment is even, and moves as few shards as possible. | [`rebalance()`] |
 //! | The assignment is the same on every server. | `Config::groups` is sorted, and [`rebalance()`] breaks ties by gid. |
-//! | Without groups, no shard has an owner. | the last line of [`rebalance()`] |
+//! | Without groups, no shard has an owner. | [`rebalance()`] |
 //! | Move changes one shard and does not rebalance. | `ShardCtrler::config_after_move` does not call [`rebalance()`]. |
 //! | An invalid request has no effect, not even a partial one. | `config_after_join`, `config_after_leave` and `config_after_move` work on a copy, which `apply` stores only if they succeed. |
 //! | A number that is too large, or the labs' -1, selects the newest configuration. | `ShardCtrler::config`, [`NEWEST`] |

@@ -13,7 +13,7 @@ pub(crate) fn readme(scope: &HandoutScope) -> String {
             "The lab's interface is provided. You design and write the rest.".into()
         }
         HandoutStyle::Guided => format!(
-            "You write part {parts}. Its types and functions are provided, without their bodies."
+            "You write part {parts}. The types and functions are provided, without their bodies."
         ),
     };
     let (folder, demo) = (lab.folder(), demo_paragraph(scope));
@@ -172,8 +172,10 @@ const REQUIREMENTS: &str = "You need Linux or macOS (on Windows, use WSL), \
 const GUIDED_INSTRUCTIONS: &str = "
 Read the lab page, [TASK_PAGE](TASK_PAGE), and then write the functions in `FOLDER/src`, one milestone
 at a time. The documentation of each function says what it must do. Its body is a `todo!`, or a
-placeholder that is enough for the earlier milestones. A function to review may already obey the
-new rules. You may add functions of your own. The tests use only the interface on the lab page, so you may delete the rest if you prefer another design.
+placeholder that is enough for the earlier milestones. A task describes its whole milestone, but you
+write only the functions that it lists, and the rest is provided. A function to review may already
+obey the new rules. You may add functions of your own. The tests use only the interface on the lab
+page, so you may delete the rest if you prefer another design.
 ";
 
 /// The instructions on the task page of a blank handout, in which the student designs the solution.
@@ -199,8 +201,9 @@ Set up [your editor](docs/src/start.md#your-editor) first. `cargo test -p CRATE`
 official tests, and with `--lib` only the unit tests in `src`. In a script, use `make`, because cargo
 succeeds when a name matches no test.
 
-To get newer tests, commit your work and run `git pull --no-rebase --ff --no-edit`, or
-[update the workspace](docs/src/start.md#update-a-workspace) if you made it yourself.
+To get newer tests in a workspace that you have cloned, commit your work and run
+`git pull --no-rebase --ff --no-edit`. If you made it yourself,
+[update the workspace](docs/src/start.md#update-a-workspace).
 
 Your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that nothing uses yet.
 When you are done, delete the line `dead_code`, and any lines that begin with `unused`.

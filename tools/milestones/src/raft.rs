@@ -436,7 +436,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
     Milestone {
         title: "The term survives a crash",
         task: "Save the term and the vote with the persister whenever either changes, before any \
-               message leaves. Let `make` read them back.",
+               message leaves. Read them back after a restart.",
         section: "save-the-term-and-the-vote",
         rules: &[
             Rule {
