@@ -45,7 +45,7 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
     assert_contains_all(&screen, &["passes its official tests", "They pass."]);
 
     check_unit_test(workspace, lab, "panic!()", "1 of them did not pass:\n    planted\n");
-    // The other outcomes do not depend on the lab, and a hang takes a minute.
+    // Check a compile error, a crash and a hang in only one lab, because the hang takes a minute.
     if lab == Lab::SHARDCTRLER {
         check_unit_test(workspace, lab, "missing()", "They do not compile.");
         check_unit_test(workspace, lab, "std::process::abort()", "One of them has crashed.");

@@ -36,7 +36,8 @@ pub(super) fn run_tests_and_check_results(workspace: &Workspace, scope: &Handout
     }
     for run in &to_be_written {
         match scope.style() {
-            // These two tests restart no server. The second needs the fast backup of 2C.
+            // The next two tests restart no server, so they reach no `todo!`. The second still
+            // fails, because it needs the fast backup that students write in 2C.
             HandoutStyle::Guided if parts[0] == "2C" && run["test"] == "TestUnreliableAgree2C" => {
                 assert_eq!(run["status"], "passed", "{run:#}");
             }
