@@ -11,7 +11,10 @@ use std::{
 use bytes::Bytes;
 use memmap2::Mmap;
 
-use super::{journal::temporary_name, origin};
+use super::{
+    journal::temporary_name,
+    origin::{self, FileIdentity},
+};
 
 /// The permissions of a file that only its owner can read and write.
 pub(super) const PRIVATE_FILE_MODE: u32 = 0o600;
@@ -30,8 +33,8 @@ pub(super) trait Folder: Send {
     fn map_into_memory(&self, _name: &str) -> Option<Bytes> {
         None
     }
-    /// Returns a text that tells a file from its copies, if the file exists and this disk can.
-    fn identity(&self, _name: &str) -> Option<String> {
+    /// Returns what tells a file from its copies, if the file exists and this disk can.
+    fn identity(&self, _name: &str) -> Option<FileIdentity> {
         None
     }
     /// Creates an empty file.
@@ -67,7 +70,7 @@ pub(super) trait File: Send {
 pub(super) fn replace_durably(
     folder: &mut dyn Folder,
     name: &str,
-    contents: impl FnOnce(Option<String>) -> Vec<u8>,
+    contents: impl FnOnce(Option<FileIdentity>) -> Vec<u8>,
 ) -> io::Result<()> {
     let new = temporary_name(name);
     let mut file = folder.create(&new)?;
@@ -135,7 +138,7 @@ impl Folder for RealFolder {
         fs::File::open(self.path.join(name)).ok()?.map_into_memory()
     }
 
-    fn identity(&self, name: &str) -> Option<String> {
+    fn identity(&self, name: &str) -> Option<FileIdentity> {
         origin::identity_of(&self.path.join(name))
     }
 

@@ -100,7 +100,7 @@ impl Folder for ForgetfulFolder {
         fs::read(self.path.join(self.names.get(name).ok_or(io::ErrorKind::NotFound)?))
     }
 
-    fn identity(&self, name: &str) -> Option<String> {
+    fn identity(&self, name: &str) -> Option<origin::FileIdentity> {
         origin::identity_of(&self.path.join(self.names.get(name)?))
     }
 

@@ -29,7 +29,8 @@ use super::Change;
 /// | 2 | commands of Redis clients, which some programs had put into folders of version 1 |
 /// | 3 | the group's id and the log's length in the note; limits in commands; group ids in the controller |
 /// | 4 | the directory's id in the note; changes of address in the controller |
-pub const FORMAT: u8 = 4;
+/// | 5 | replaced directories and the state of a copy in the note; only one log at any time |
+pub const FORMAT: u8 = 5;
 
 /// Returns the first bytes of a log file, which name its format and version.
 const fn magic_bytes_for_version(version: u8) -> [u8; 12] {
@@ -81,6 +82,8 @@ pub(super) struct LogCorruption {
 /// The decoded contents of a log file.
 #[derive(Debug)]
 pub(super) struct LogContents {
+    /// The format version of the file.
+    pub(super) format: u8,
     pub(super) label: LogMetadata,
     pub(super) changes: Vec<Change>,
     /// The size of an incomplete write at the end of the file.
@@ -139,10 +142,10 @@ fn put_length_prefixed_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
 /// Decodes the contents of a whole log file.
 pub(super) fn decode_log_file(file: &Bytes) -> Result<LogContents, LogCorruption> {
     let damage = |offset, what| LogCorruption { offset, what };
-    let is_known = (1..=FORMAT).any(|version| file.starts_with(&magic_bytes_for_version(version)));
-    if file.len() < MAGIC_AND_SALT_BYTES || !is_known {
+    let format = (1..=FORMAT).find(|&version| file.starts_with(&magic_bytes_for_version(version)));
+    let Some(format) = format.filter(|_| file.len() >= MAGIC_AND_SALT_BYTES) else {
         return Err(damage(0, "does not start like a Raft log"));
-    }
+    };
     let salt = (&file[MAGIC.len()..]).get_u64_le();
     let label =
         read_frame_at(file, MAGIC_AND_SALT_BYTES, salt).ok_or(damage(MAGIC.len(), "is damaged"))?;
@@ -164,7 +167,7 @@ pub(super) fn decode_log_file(file: &Bytes) -> Result<LogContents, LogCorruption
         return Err(damage(at, "is damaged"));
     }
     let torn = file[at..].iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
-    Ok(LogContents { label, changes, torn, length: at })
+    Ok(LogContents { format, label, changes, torn, length: at })
 }
 
 /// Returns the contents of the frame at offset `at`, if there is a valid one.

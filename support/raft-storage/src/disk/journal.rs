@@ -1,11 +1,15 @@
 //! Manages a server's files: a log of changes, and the snapshot that the log refers to.
 //!
-//! Files are numbered, and only the newest log is used. A log starts with the complete state at the
-//! time of its creation, followed by every later change. When there is a new snapshot, or most of
-//! the log is obsolete, `start_new_log` replaces it and deletes the old files.
+//! Files are numbered. A log starts with the complete state at the time of its creation, followed
+//! by every later change. When there is a new snapshot, or most of the log is obsolete,
+//! `start_new_log` replaces it and deletes the old files.
 //!
 //! A crash at any point leaves a readable directory. A file gets its final name only once its
 //! contents are durable, and nothing refers to it until that name is durable.
+//!
+//! The old log is deleted before the new one gets its final name. A crash in between leaves only
+//! the complete new log under its temporary name. So no crash leaves two logs, and a directory with
+//! two has had files of another moment copied into it.
 
 use std::io;
 
@@ -45,6 +49,9 @@ type LogPosition = (u64, u64);
 /// so that the log still counts as truncated until the next note is written.
 const UNREACHABLE_POSITION: LogPosition = (u64::MAX, u64::MAX);
 
+/// The first data format in which a directory always has the file `origin`, and never two logs.
+const STRICT_FORMAT: u8 = 5;
+
 /// The suffix of a file that is still being written.
 const TEMPORARY_SUFFIX: &str = ".new";
 
@@ -56,6 +63,8 @@ pub(super) struct Journal {
     number: u64,
     /// Number of the current log file.
     log_number: u64,
+    /// The inode of the current log file, if this disk has inodes.
+    log_inode: Option<u64>,
     salt: u64,
     log: Box<dyn File>,
     /// The current length of the log, and its length when it was created.
@@ -79,6 +88,8 @@ pub(super) struct RecoveredData {
     pub(super) is_copy: bool,
     label: LogMetadata,
     number: u64,
+    /// The log still has its temporary name.
+    is_unnamed: bool,
 }
 
 /// Reads the newest log, its snapshot and the note, without changing any file.
@@ -87,23 +98,25 @@ pub(super) fn read_data_directory(
     owner: &str,
 ) -> Result<RecoveredData, Reason> {
     let names = folder.file_names().map_err(|source| Reason::io("read the directory", source))?;
-    let Some(number) = names.iter().filter_map(|name| parse_file_number(name, "log")).max() else {
-        if let Some(name) = names
-            .iter()
-            .find(|name| parse_file_number(name, "snapshot").is_some() || *name == NOTE_FILE_NAME)
-        {
-            return Err(Reason::Damaged {
-                file: name.clone(),
-                offset: 0,
-                what: "has lost its log",
-            });
+    let mut logs: Vec<_> = names.iter().filter_map(|name| parse_file_number(name, "log")).collect();
+    logs.sort_unstable();
+    // The first log replaces no other, so it may be half-written even if it is the only one.
+    let unnamed = names
+        .iter()
+        .filter_map(|name| parse_file_number(name.strip_suffix(TEMPORARY_SUFFIX)?, "log"))
+        .filter(|&number| number > 1);
+    let Some(number) = logs.last().copied().or(unnamed.max()) else {
+        let is_data = |name: &&String| is_snapshot_name(name) || *name == NOTE_FILE_NAME;
+        if let Some(name) = names.iter().find(is_data) {
+            return Err(Reason::MissingLog { file: name.clone() });
         }
         return Ok(RecoveredData {
             label: LogMetadata { owner: owner.to_owned(), snapshot: None },
             ..RecoveredData::default()
         });
     };
-    let log = log_name(number);
+    let is_unnamed = logs.is_empty();
+    let log = if is_unnamed { temporary_name(&log_name(number)) } else { log_name(number) };
     let damaged = |LogCorruption { offset, what }| Reason::Damaged {
         file: log.clone(),
         offset: offset as u64,
@@ -117,18 +130,34 @@ pub(super) fn read_data_directory(
             io::Error::new(io::ErrorKind::Unsupported, why),
         ));
     }
-    let LogContents { label, changes, torn, length } =
+    let LogContents { format, label, changes, torn, length } =
         frame::decode_log_file(&bytes).map_err(damaged)?;
     if label.owner != owner {
         return Err(Reason::Foreign { owner: label.owner, expected: owner.to_owned() });
+    }
+    let lacks_origin = format >= STRICT_FORMAT && folder.identity(&log).is_some();
+    let is_copy = origin::is_copy(folder)
+        .map_err(|source| Reason::io(format!("read {ORIGIN_FILE_NAME}"), source))?
+        .unwrap_or(lacks_origin);
+    // In earlier formats, a crash could leave the previous log beside the new one.
+    if logs.len() > 1 && (format >= STRICT_FORMAT || is_copy) {
+        return Err(Reason::Mixed { first: log_name(logs[0]), second: log });
     }
     let snapshot =
         label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
     let (position, note) = read_note(folder, &names)?;
     let is_shortened = (number, length as u64) < position;
-    let is_copy = origin::is_copy(folder)
-        .map_err(|source| Reason::io(format!("read {ORIGIN_FILE_NAME}"), source))?;
-    Ok(RecoveredData { changes, snapshot, note, torn, is_shortened, is_copy, label, number })
+    Ok(RecoveredData {
+        changes,
+        snapshot,
+        note,
+        torn,
+        is_shortened,
+        is_copy,
+        label,
+        number,
+        is_unnamed,
+    })
 }
 
 /// Reads the note, which is empty if there is none, and the position that was saved with it.
@@ -173,13 +202,15 @@ impl Journal {
         recovered: RecoveredData,
         state: &RaftState,
     ) -> io::Result<Journal> {
-        let RecoveredData { label, number, note, is_shortened, is_copy, .. } = recovered;
+        let RecoveredData { label, number, note, is_shortened, is_copy, is_unnamed, .. } =
+            recovered;
         let (log, buffer, sliced) = (Box::new(PlaceholderFile), Vec::new(), None);
         let mut journal = Journal {
             folder,
             label,
             number,
             log_number: number,
+            log_inode: None,
             salt: 0,
             log,
             length: 0,
@@ -187,15 +218,25 @@ impl Journal {
             buffer,
             sliced,
         };
+        if number > 0 {
+            // A process that was killed may have left names that are not durable.
+            journal.folder.sync()?;
+        }
+        if is_unnamed {
+            journal.folder.rename(&temporary_name(&log_name(number)), &log_name(number))?;
+            journal.folder.sync()?;
+        }
         // A half-written snapshot may have taken the space that the new log needs.
-        journal.remove_half_written_files()?;
+        journal.remove_old_files()?;
         if is_shortened {
             // Mark the log as truncated on disk first. Otherwise the new log would hide the loss of
             // entries if the server crashed before recording that loss in its note.
             journal.write_note_at(UNREACHABLE_POSITION, &note)?;
         }
         journal.start_new_log(state, None)?;
-        journal.record_origin(is_copy)?;
+        if !is_copy {
+            journal.record_origin()?;
+        }
         Ok(journal)
     }
 
@@ -222,18 +263,26 @@ impl Journal {
         Ok(())
     }
 
-    /// Replaces the note, and returns when that is durable.
-    pub(super) fn write_note(&mut self, note: &Bytes, is_copy: bool) -> io::Result<()> {
-        self.write_note_at((self.log_number, self.length), note)?;
-        self.record_origin(is_copy)
-    }
-
-    /// Marks the files as originals, unless they are copies or this disk cannot tell.
-    fn record_origin(&mut self, is_copy: bool) -> io::Result<()> {
-        if is_copy || self.folder.identity(&log_name(self.log_number)).is_none() {
+    /// Fails if the log has been deleted or moved. Writes to the open file would still succeed, but
+    /// the next start would not find them.
+    pub(super) fn check_log_exists(&self) -> io::Result<()> {
+        let name = log_name(self.log_number);
+        if self.folder.identity(&name).map(|file| file.inode) == self.log_inode {
             return Ok(());
         }
-        origin::record(&mut *self.folder)
+        let problem = format!("{name} was deleted or moved while the server was running");
+        Err(io::Error::new(io::ErrorKind::NotFound, problem))
+    }
+
+    /// Replaces the note, marks the files as originals, and returns when that is durable.
+    pub(super) fn write_note(&mut self, note: &Bytes) -> io::Result<()> {
+        self.write_note_at((self.log_number, self.length), note)?;
+        self.record_origin()
+    }
+
+    /// Marks the files as originals, unless this disk cannot tell them from copies.
+    fn record_origin(&mut self) -> io::Result<()> {
+        if self.log_inode.is_none() { Ok(()) } else { origin::record(&mut *self.folder) }
     }
 
     /// Durably replaces the note's file with `note` and the given position of the log.
@@ -273,11 +322,17 @@ impl Journal {
         }
         frame::put_changes(&mut self.buffer, self.salt, &[]);
         self.write()?;
-        self.log_number = self.number;
         self.initial_length = self.length;
         self.log.sync()?;
+        let old = std::mem::replace(&mut self.log_number, self.number);
+        if old > 0 {
+            self.folder.sync()?;
+            self.folder.remove(&log_name(old))?;
+            self.folder.sync()?;
+        }
         self.folder.rename(&new, &name)?;
         self.folder.sync()?;
+        self.log_inode = self.folder.identity(&name).map(|file| file.inode);
         self.remove_old_files()
     }
 
@@ -335,7 +390,7 @@ impl Journal {
         let snapshot = self.label.snapshot.map(|file| file.number);
         for name in self.folder.file_names()? {
             let is_old = parse_file_number(&name, "log")
-                .is_some_and(|number| number != self.number)
+                .is_some_and(|number| number != self.log_number)
                 || parse_file_number(&name, "snapshot")
                     .is_some_and(|number| Some(number) != snapshot);
             if is_old {

@@ -20,7 +20,7 @@ pub(crate) struct NoteAndRecoverySettings {
     is_replaceable: bool,
     accepts_loss: bool,
     awaits_init: bool,
-    /// Whether the files are copies, and [`Persister::adopt_copy`] has not been called.
+    /// Whether the files are copies, and no note has been saved since they were opened.
     pub(super) is_copy: bool,
     /// Whether the directory was restored from a copy, or its log was truncated.
     pub(super) may_have_forgotten: bool,
@@ -76,7 +76,8 @@ impl Persister {
         // Hold the lock, so that this write cannot overwrite a newer note.
         let written = {
             let stored = self.lock();
-            stored.note.is_replaceable.then(|| disk.queue_note(stored.note.bytes.clone()))
+            let is_due = stored.note.is_replaceable && !stored.note.is_copy;
+            is_due.then(|| disk.queue_note(stored.note.bytes.clone()))
         };
         wait_until_note_is_durable(written).await;
         disk.release_directory().await;
@@ -95,14 +96,9 @@ impl Persister {
     }
 
     /// Returns whether the directory's files are copies of the ones that a server wrote. That
-    /// remains so after a restart, until [`Persister::adopt_copy`] takes effect.
+    /// remains so after a restart, until a note has been saved.
     pub fn is_copy(&self) -> bool {
         self.lock().note.is_copy
-    }
-
-    /// Makes the files count as originals, once the next note is durable.
-    pub fn adopt_copy(&self) {
-        self.lock().note.is_copy = false;
     }
 
     /// Returns whether [`Persister::awaiting_init`] was called.
@@ -135,7 +131,7 @@ impl Persister {
     /// The note is saved even if the future is dropped.
     pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
         let mut stored = self.lock();
-        stored.note.bytes = note.clone();
+        (stored.note.bytes, stored.note.is_copy) = (note.clone(), false);
         wait_until_note_is_durable(self.disk.as_ref().map(|disk| disk.queue_note(note)))
     }
 }

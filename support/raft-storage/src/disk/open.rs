@@ -61,6 +61,25 @@ pub enum Reason {
         /// What is wrong there.
         what: &'static str,
     },
+    /// The directory has data, but no log.
+    #[error(
+        "the file {file} is there, but the log is missing: start this server on an empty directory, or on a copy from a backup"
+    )]
+    MissingLog {
+        /// The name of a file that proves that there was a log.
+        file: String,
+    },
+    /// The directory has two logs, so files of another moment have been copied into it.
+    #[error(
+        "{first} and {second} are from different moments, as if a backup had been copied over the present files. \
+         Nothing was changed. To restore the backup, move this directory aside and copy the backup into an empty one"
+    )]
+    Mixed {
+        /// The name of the log with the lower number.
+        first: String,
+        /// The name of the log with the higher number.
+        second: String,
+    },
     /// A file operation has failed.
     #[error("cannot {what}: {source}")]
     Io {

@@ -6,12 +6,16 @@ use std::{
     path::PathBuf,
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
     thread::{self, JoinHandle},
+    time::Duration,
 };
 
 use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 
 use super::{Change, Persister, StoredData, journal::Journal, open::DirectoryLock};
+
+/// How often an idle writer checks that its log still exists.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The number of durable saves, or the error that stopped the writer.
 type DurableSaveCountOrError = Result<u64, Arc<io::Error>>;
@@ -132,7 +136,9 @@ impl DiskWriterHandle {
     /// is dropped.
     #[expect(clippy::disallowed_methods, reason = "the labs' tests do not use a real disk")]
     pub(super) fn start(&mut self, writer: Writer, lock: Option<DirectoryLock>) {
-        let thread = thread::Builder::new().name("raft-disk".into()).spawn(|| writer.run());
+        let directory = self.directory.clone();
+        let thread =
+            thread::Builder::new().name("raft-disk".into()).spawn(|| writer.run(directory));
         self.thread = Some(thread.expect("the writer thread can be spawned"));
         self.lock = lock;
     }
@@ -275,7 +281,7 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    fn run(mut self) {
+    fn run(mut self, directory: Option<PathBuf>) {
         while let Some(written) = self.write_next() {
             // Report durable saves before writing the next slice of a snapshot.
             let written = written.and_then(|saves| {
@@ -284,7 +290,7 @@ impl Writer {
             });
             match written {
                 Ok(done) => report_snapshot(done),
-                Err(error) => return self.report_failure(error),
+                Err(error) => return self.report_failure(directory, error),
             }
         }
     }
@@ -300,27 +306,33 @@ impl Writer {
         drop(self.progress.send_replace(Ok(saves)));
     }
 
-    fn report_failure(&self, error: io::Error) {
+    fn report_failure(&self, directory: Option<PathBuf>, mut error: io::Error) {
+        if let Some(directory) = directory {
+            error = io::Error::new(error.kind(), format!("{}: {error}", directory.display()));
+        }
         tracing::error!(target: "raft", %error, "the disk has failed, so nothing more will be saved");
         drop(self.progress.send_replace(Err(Arc::new(error))));
     }
 
-    /// Waits for work, writes all queued changes, and returns the number of saves written so far.
-    /// Returns `None` once the queue is closed and empty.
+    /// Waits briefly for work, writes all queued changes, and returns the number of saves written so
+    /// far. Returns `None` once the queue is closed and empty.
     pub(super) fn write_next(&mut self) -> Option<io::Result<u64>> {
-        let mut waiting = self.queue.wait_while(|waiting| self.is_idle(waiting));
+        let is_idle = |waiting: &mut QueueState| self.is_idle(waiting);
+        let waited =
+            self.queue.changed.wait_timeout_while(self.queue.lock(), IDLE_CHECK_INTERVAL, is_idle);
+        let (mut waiting, _) = waited.unwrap_or_else(PoisonError::into_inner);
         let (changes, saves) = (mem::take(&mut waiting.changes), waiting.saves);
         let (note, note_done) = (waiting.note.take(), mem::take(&mut waiting.note_done));
-        if changes.is_empty() && note.is_none() {
-            return (!waiting.closed).then_some(Ok(saves));
+        if changes.is_empty() && note.is_none() && waiting.closed {
+            return None;
         }
         drop(waiting);
         self.note_done = note_done;
-        if let Some(note) = note {
-            let is_copy = self.stored.lock().unwrap_or_else(PoisonError::into_inner).note.is_copy;
-            if let Err(error) = self.journal.write_note(&note, is_copy) {
-                return Some(Err(error));
-            }
+        if let Err(error) = self.journal.check_log_exists() {
+            return Some(Err(error));
+        }
+        if let Some(Err(error)) = note.map(|note| self.journal.write_note(&note)) {
+            return Some(Err(error));
         }
         if changes.is_empty() {
             return Some(Ok(saves));

@@ -111,7 +111,8 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
     let persister = open_persister(folder.path());
     let length = |name: &str| fs::metadata(folder.path().join(name)).expect("a file").len();
     let synced = |name| [(format!("{name}.new"), length(name)), (String::new(), 0)];
-    let first = ["log-00000001", "origin"].map(synced).concat();
+    let witness = [("origin-a".to_owned(), 0), (String::new(), 0)];
+    let first = [synced("log-00000001"), witness, synced("origin")].concat();
     assert_eq!(take_recorded_syncs(folder.path()), first);
     persister.save(Change { snapshot: Some("12345678".into()), ..change("head", 0..0, &[]) });
     let mut expected: Vec<(String, u64)> =
@@ -119,6 +120,9 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
     expected.extend([
         (String::new(), 0),
         ("log-00000003.new".to_owned(), length("log-00000003")),
+        // The new log's temporary name, the deletion of the old log, and the final name.
+        (String::new(), 0),
+        (String::new(), 0),
         (String::new(), 0),
     ]);
     assert_eq!(take_recorded_syncs(folder.path()), expected);

@@ -2,15 +2,6 @@
 
 use super::*;
 
-/// Returns the name and contents of every file.
-fn read_all_files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
-    let entries = fs::read_dir(folder)
-        .expect("the directory can be read")
-        .map(|entry| entry.expect("an entry"));
-    let name = |entry: &fs::DirEntry| entry.file_name().into_string().expect("UTF-8");
-    entries.map(|entry| (name(&entry), fs::read(entry.path()).expect("a file"))).collect()
-}
-
 /// A second process that is started by mistake must not change the files that the first process is
 /// writing to.
 #[test]
@@ -41,7 +32,7 @@ fn a_folder_holds_one_log_and_one_snapshot() {
         persister.save_state_and_snapshot(b"state", format!("snapshot {number}").as_bytes());
     }
     let names: Vec<_> = read_all_files(folder.path()).into_keys().collect();
-    assert_eq!(names, ["lock", "log-00000007", "origin", "snapshot-00000006"]);
+    assert_eq!(names, ["lock", "log-00000007", "origin", "origin-a", "snapshot-00000006"]);
 }
 
 /// In a crash, a file can grow without getting its new bytes. It then ends in stale disk contents,
@@ -102,6 +93,7 @@ fn a_snapshot_is_freed_by_another_thread() {
 #[test]
 fn only_the_servers_own_files_are_deleted() {
     let folder = temporary_folder();
+    drop(open_persister(folder.path()));
     let foreign = ["kvserver.toml.new", "log-1", "log.new", "snapshot-2"];
     let own = ["log-00000005.new", "note.new", "snapshot-00000004.new"];
     for name in foreign.iter().chain(&own) {
@@ -114,19 +106,17 @@ fn only_the_servers_own_files_are_deleted() {
 }
 
 /// On a full disk, the new log fits only after the half-written snapshot has been deleted. Here a
-/// directory in place of the log makes the start fail, which shows what was deleted before.
+/// power failure makes the start fail, which shows what was deleted before.
 #[test]
 fn a_half_written_snapshot_is_deleted_before_the_new_log_is_written() {
-    use crate::disk::{
-        files::RealFolder,
-        journal::{Journal, RecoveredData},
-    };
     let folder = temporary_folder();
     let snapshot = folder.path().join("snapshot-00000004.new");
-    fs::write(&snapshot, "half").expect("the write succeeds");
-    fs::create_dir(folder.path().join("log-00000001")).expect("the name is free");
-    let files = Box::new(RealFolder::new(folder.path()));
-    let started =
-        Journal::start_from_recovered_data(files, RecoveredData::default(), &Default::default());
-    assert!(started.is_err() && !snapshot.exists());
+    let is_deleted_first = |seed| {
+        fs::write(&snapshot, "half").expect("the write succeeds");
+        let started =
+            open_with_power_failure_after(folder.path(), &mut SmallRng::seed_from_u64(seed), 1);
+        started.is_err() && !snapshot.exists()
+    };
+    // The disk decides at random whether a deletion is durable without a sync.
+    assert!((0..20).any(is_deleted_first));
 }

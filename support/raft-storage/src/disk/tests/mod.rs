@@ -6,6 +6,7 @@
 mod kernel;
 mod large_data;
 mod leftovers;
+mod other_moments;
 mod test_disks;
 mod writer_thread;
 
@@ -69,6 +70,15 @@ fn newest_log_path(folder: &Path) -> std::path::PathBuf {
         .expect("the directory can be read")
         .map(|entry| entry.expect("an entry").path());
     entries.filter(|path| path.to_string_lossy().contains("log-")).max().expect("a log")
+}
+
+/// Returns the name and contents of every file.
+fn read_all_files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+    let entries = fs::read_dir(folder)
+        .expect("the directory can be read")
+        .map(|entry| entry.expect("an entry"));
+    let name = |entry: &fs::DirEntry| entry.file_name().into_string().expect("UTF-8");
+    entries.map(|entry| (name(&entry), fs::read(entry.path()).expect("a file"))).collect()
 }
 
 /// Makes four saves in a directory, and returns the state after each.
@@ -256,10 +266,7 @@ fn a_folder_that_has_lost_its_log_is_refused() {
     let folder = temporary_folder();
     save_example_changes(folder.path());
     fs::remove_file(newest_log_path(folder.path())).expect("the file exists");
-    assert!(matches!(
-        expect_open_error(folder.path()),
-        Reason::Damaged { what: "has lost its log", .. }
-    ));
+    assert!(matches!(expect_open_error(folder.path()), Reason::MissingLog { .. }));
 }
 
 #[test]
@@ -276,10 +283,10 @@ fn a_folder_refuses_a_second_process_and_a_different_owner() {
     open_persister(folder.path());
 }
 
-/// Checks the exact bytes of format version 3. Versions 1 and 2 differ only in the first line. If
+/// Checks the exact bytes of a log. Those of earlier versions differ only in the first line. If
 /// this test fails, give the format a new version, and keep reading the older ones.
 #[test]
-fn log_bytes_match_format_version_3() {
+fn log_bytes_match_the_format_version() {
     let salt = u64::from_le_bytes(*b"SALTSALT");
     let snapshot = Some(SnapshotFile { number: 3, bytes: 5, crc: 7 });
     let mut log = Vec::new();
@@ -291,7 +298,7 @@ fn log_bytes_match_format_version_3() {
         &[change("head", 1..2, &["a", "bc"]), change("", 0..0, &[])],
     );
     let expected = concat!(
-        r"raft log v4\nSALTSALT",
+        r"raft log v5\nSALTSALT",
         r"SALTSALT\x1a\x00\x00\x00\xf6xjN\x02\x00\x00\x00me",
         r"\x03\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00",
         r"SALTSALT\x00\x00\x00\x00\x00\x00\x00\x00",
