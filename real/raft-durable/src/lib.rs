@@ -125,11 +125,12 @@ impl DurableRaft {
         raft
     }
 
-    /// Adds the three RPC services that the peers call to `server`: one for Raft's requests, one
-    /// for the pieces of large requests, and one for rejoining.
+    /// Adds the RPC services that the peers call to `server`: those for Raft's requests, for the
+    /// pieces of large requests, and for rejoining.
     #[must_use]
     pub fn add_services(&self, server: Server) -> Server {
-        server.with(self.raft_service()).with(self.piece_service()).with(self.rejoin_service())
+        let server = server.with(self.raft_service()).with(self.piece_service());
+        server.with(self.rejoin_service()).with(self.report_service())
     }
 
     /// Returns the lab's handle to this server. Its [`Raft::service`] panics. Its
@@ -187,9 +188,12 @@ impl DurableRaft {
     }
 }
 
-/// Returns the [`layout`] of the record that a server stores for rejoining, and that of the messages
-/// for it, so that a test can notice a change of the data format or the protocol.
-pub fn rejoin_layouts() -> (String, String) {
-    let requests = layout::<rejoin::RejoinServiceRequest>();
-    (layout::<rejoin::Record>(), requests + &layout::<rejoin::RejoinServiceResponse>())
+/// Returns the [`layout`] of the note that a server stores for rejoining, and those of the messages
+/// of its two services, so that a test can notice a change of the data format or the protocol.
+pub fn rejoin_layouts() -> [String; 3] {
+    [
+        layout::<rejoin::Note>(),
+        layout::<rejoin::RejoinServiceRequest>() + &layout::<rejoin::RejoinServiceResponse>(),
+        layout::<rejoin::ReportServiceRequest>() + &layout::<rejoin::ReportServiceResponse>(),
+    ]
 }

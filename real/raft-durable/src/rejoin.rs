@@ -3,7 +3,9 @@
 //! rejoining and its proof, and this file adds the clock, the network and the disk. Storage that is
 //! not [replaceable](Persister::replaceable) needs none of this.
 
+mod directories;
 mod group;
+mod note;
 mod record;
 mod recovery;
 #[cfg(test)]
@@ -32,12 +34,13 @@ use tokio::{
     time::{Instant, sleep_until, timeout, timeout_at},
 };
 
-pub(super) use self::record::Record;
-pub use self::{group::GroupReport, record::Mismatch};
+pub(super) use self::note::Note;
 use self::{
-    record::Membership,
-    recovery::{Answer, Question, Recovery, log_end},
+    directories::REPLACED,
+    record::{Membership, Record},
+    recovery::{Answer, Question, Recovery, Report, log_end},
 };
+pub use self::{group::GroupReport, record::Mismatch};
 use crate::{
     DurableRaft,
     peer::{DirectoryId, ORIGINAL_DIRECTORY},
@@ -70,12 +73,35 @@ pub(super) trait RejoinService {
     async fn raft(directory: DirectoryId, request: RaftServiceRequest) -> RaftServiceResponse;
 }
 
+/// A service of its own, because not every server of protocol 4 offers it.
+#[tarpc::service]
+pub(super) trait ReportService {
+    /// Like [`RejoinService::rejoin`], for a recovering server.
+    async fn report(question: Question) -> Report;
+}
+
 type RejoinClient = RejoinServiceClient<ClientEnd<RejoinServiceRequest, RejoinServiceResponse>>;
+
+/// Sends `question` to a peer. A recovering server asks for a whole report, if the peer offers that.
+async fn ask(peer: &End, question: Question) -> Result<Report, RpcError> {
+    let client = RejoinClient::from(peer.client());
+    if question.record.membership == Membership::Recovering {
+        // A call to an unknown service looks like a lost message, so ask a question first that only
+        // a server with reports answers with `REPLACED`. No group has zero servers.
+        let record = Record { directory: REPLACED, ..Record::new(Membership::Empty, 0) };
+        let probe = client.rejoin(context::current(), Question { record, ..question }).await?;
+        if probe.found_directory == Some(REPLACED) {
+            let client = ReportServiceClient::from(peer.client());
+            return client.report(context::current(), question).await;
+        }
+    }
+    client.rejoin(context::current(), question).await.map(Report::from)
+}
 
 /// The recovery state of a server whose disk may be replaced.
 #[derive(Debug)]
 pub(super) struct RejoinState {
-    peers: Vec<RejoinClient>,
+    peers: Vec<End>,
     /// The server's progress through the recovery rule. If both locks are needed, take this lock
     /// after the core's lock, never before it.
     recovery: Mutex<Recovery>,
@@ -96,33 +122,30 @@ impl RejoinState {
         if !persister.is_replaceable() {
             return None;
         }
-        let note = persister.note();
-        let mut record = if note.is_empty() {
-            // A directory in data format 1 has no note, the file in which the record is stored.
+        let stored = persister.note();
+        let mut note = if stored.is_empty() {
+            // A directory in data format 1 has no note.
             let is_empty = persister.raft_state_size() == 0;
-            Record::new(if is_empty { Membership::Empty } else { Membership::Member }, peers.len())
+            let membership = if is_empty { Membership::Empty } else { Membership::Member };
+            Record::new(membership, peers.len()).into()
         } else {
-            Record::decode(&note).unwrap_or_else(|error| panic!("saved note: {error}"))
+            Note::decode(&stored).unwrap_or_else(|error| panic!("saved note: {error}"))
         };
-        record.check_group_size(peers.len()).unwrap_or_else(|mismatch| panic!("{mismatch}"));
-        record.identity.servers = peers.len();
-        let is_unknown_copy = persister.is_copy()
-            && !persister.may_have_forgotten()
-            && !record.membership.may_have_lost_data();
-        if !is_unknown_copy {
-            persister.adopt_copy();
+        note.record.check_group_size(peers.len()).unwrap_or_else(|mismatch| panic!("{mismatch}"));
+        note.record.identity.servers = peers.len();
+        if persister.is_copy() {
+            tracing::warn!("the data directory was copied, or its files have got other inodes");
+            note = note.marked_as_copy();
         }
         if persister.may_have_forgotten() {
-            record = record.marked_as_recovering();
-            // Save the recovering state before any other note. Writing a note overwrites the
-            // recorded length of the log, which is the evidence that the log was truncated.
-            drop(persister.save_note(record.encode().into()));
+            note = note.marked_as_recovering();
         }
-        let mut recovery = Recovery::new(me, record, rand::random(), persister.accepts_loss());
-        if is_unknown_copy {
-            tracing::warn!("the data directory was copied, or its files have got other inodes");
-            recovery.distrust_copy();
+        if persister.is_copy() || persister.may_have_forgotten() {
+            // Save this before any other note, because writing a note removes the evidence that the
+            // files are copies, or that the log was truncated.
+            drop(persister.save_note(note.encode().into()));
         }
+        let mut recovery = Recovery::new(me, note, rand::random(), persister.accepts_loss());
         if persister.awaits_init() {
             recovery.forbid_founding();
         }
@@ -130,7 +153,7 @@ impl RejoinState {
             log_membership_change(Membership::Member, Membership::Recovering);
         }
         Some(RejoinState {
-            peers: peers.iter().map(|end| end.untyped().client().into()).collect(),
+            peers: peers.iter().map(|end| end.untyped().clone()).collect(),
             recovery: Mutex::new(recovery),
             answered: Notify::new(),
             changed: watch::Sender::new(()),
@@ -283,7 +306,8 @@ impl DurableRaft {
                 // The note file records the length of the log whenever it is written, so rewriting
                 // it lets the next start detect a log that was truncated in the meantime.
                 recorded_saves = self.persister().saves();
-                self.persister().save_note(record.encode().into()).await;
+                let note = rejoining.lock_recovery().saved_note().encode();
+                self.persister().save_note(note.into()).await;
             }
         }
     }
@@ -300,7 +324,7 @@ impl DurableRaft {
             rejoining.lock_recovery().record_failed_call(server);
             rejoining.answered.notify_one();
         };
-        let mut call = pin!(peer.rejoin(context::current(), question));
+        let mut call = pin!(ask(peer, question));
         let answer = match timeout(PEER_ANSWER_TIMEOUT, &mut call).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) => return no_answer(),
@@ -323,21 +347,17 @@ impl DurableRaft {
         rejoining.answered.notify_one();
     }
 
-    /// Applies the recovery rule, and saves the record if it has changed. Returns whether the
-    /// record was saved.
+    /// Applies the recovery rule, and saves the note if it has changed. Returns whether the note
+    /// was saved.
     async fn advance_recovery_and_save(&self, rejoining: &RejoinState) -> bool {
         self.update_recovery(rejoining, Recovery::advance);
-        let Some(record) = rejoining.lock_recovery().unsaved_record() else { return false };
+        let Some(note) = rejoining.lock_recovery().unsaved_note() else { return false };
         self.persister().flushed().await;
         if self.lab.is_killed() {
             return false;
         }
-        if record.membership == Membership::Member {
-            self.persister().adopt_copy();
-        }
-        let stored = rejoining.lock_recovery().record_to_store(record);
-        self.persister().save_note(stored.encode().into()).await;
-        self.update_recovery(rejoining, |recovery, _, _| recovery.mark_record_saved(record));
+        self.persister().save_note(note.encode().into()).await;
+        self.update_recovery(rejoining, |recovery, _, _| recovery.mark_note_saved(note));
         true
     }
 
@@ -399,7 +419,8 @@ impl DurableRaft {
         me: ServerId,
     ) -> Result<(), Mismatch> {
         // A note file that cannot be read is ignored here, because `Persister::open` reports it.
-        let stored = Persister::note_in(directory).and_then(|note| Record::decode(&note).ok());
+        let note = Persister::note_in(directory).and_then(|note| Note::decode(&note).ok());
+        let stored = note.map(|note| note.record);
         stored.map_or(Ok(()), |record| record.check_group_size(peers.len()))?;
         let stored = stored.filter(|record| record.membership != Membership::Empty);
         let record = stored.unwrap_or(Record::new(Membership::Empty, peers.len()));
@@ -439,6 +460,14 @@ impl DurableRaft {
         let raft = self.clone();
         Service::new("RejoinService", move |ctx, request| {
             RejoinService::serve(raft.clone()).serve(ctx, request)
+        })
+    }
+
+    /// Returns the RPC service that answers recovering servers.
+    pub(super) fn report_service(&self) -> Service {
+        let raft = self.clone();
+        Service::new("ReportService", move |ctx, request| {
+            ReportService::serve(raft.clone()).serve(ctx, request)
         })
     }
 
@@ -499,7 +528,13 @@ impl RejoinService for DurableRaft {
         self.unless_replaced(sender, directory, handler).await.flatten().unwrap_or(refusal)
     }
 
-    async fn rejoin(self, _: context::Context, question: Question) -> Answer {
+    async fn rejoin(self, context: context::Context, question: Question) -> Answer {
+        self.report(context, question).await.answer
+    }
+}
+
+impl ReportService for DurableRaft {
+    async fn report(self, _: context::Context, question: Question) -> Report {
         if let Some(rejoining) = &self.state.rejoining
             && rejoining.lock_recovery().should_ask_back(&question)
         {
@@ -509,13 +544,13 @@ impl RejoinService for DurableRaft {
             Some(rejoining) => rejoining.lock_recovery().answer_state_request(&question, core),
             None => {
                 let record = Record::new(Membership::Member, self.state.peers.len());
-                Answer {
+                Report::from(Answer {
                     record,
                     term: core.state().0,
                     log_end: log_end(core),
                     acknowledged: None,
                     found_directory: Some(question.record.directory),
-                }
+                })
             }
         });
         match self.reply_when_durable(answer).await {

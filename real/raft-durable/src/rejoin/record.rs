@@ -1,17 +1,8 @@
 //! What a server records about its group, next to Raft's state, and how records are compared.
 
-use labgob::{DecodeError, Tag};
 use serde::{Deserialize, Serialize};
 
 use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
-
-/// The tag of a stored [`Record`].
-const RECORD_TAG: Tag = Tag::new("raft::Record 4");
-/// The tag of the note file in data format 3, which contains a [`Membership`] and an [`Identity`].
-const FORMAT_3_NOTE_TAG: Tag = Tag::new("raft::Record");
-/// The tag of the note file in data format 2, which contains a [`Membership`] and a number for each
-/// server.
-const FORMAT_2_NOTE_TAG: Tag = Tag::new("raft::Memory");
 
 /// A random number that identifies a group. It is chosen when the group first forms.
 pub(super) type GroupId = u64;
@@ -106,8 +97,7 @@ pub enum Mismatch {
     },
 }
 
-/// A server's membership state and its group. It is stored in the note, a small file next to the
-/// log.
+/// A server's membership state and its group. It is stored, and also sent to the peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Record {
     pub(super) membership: Membership,
@@ -120,24 +110,6 @@ impl Record {
     pub(super) fn new(membership: Membership, servers: usize) -> Record {
         let identity = Identity { group: None, servers };
         Record { membership, identity, directory: ORIGINAL_DIRECTORY }
-    }
-
-    pub(super) fn encode(&self) -> Vec<u8> {
-        RECORD_TAG.encode(self).expect("a record can be encoded")
-    }
-
-    /// Decodes a note of the current data format or of an earlier one.
-    pub(super) fn decode(note: &[u8]) -> Result<Record, DecodeError> {
-        if let Ok((membership, identity)) = FORMAT_3_NOTE_TAG.decode(note) {
-            return Ok(Record { membership, identity, directory: ORIGINAL_DIRECTORY });
-        }
-        match FORMAT_2_NOTE_TAG.decode::<(Membership, Vec<u64>)>(note) {
-            // In format 2, the founder of a new group has no group id and has never taken part in
-            // Raft, so it counts as empty.
-            Ok((Membership::Founder, servers)) => Ok(Record::new(Membership::Empty, servers.len())),
-            Ok((membership, servers)) => Ok(Record::new(membership, servers.len())),
-            Err(_) => RECORD_TAG.decode(note),
-        }
     }
 
     /// Fails if the record belongs to a founded group whose size is not `listed`.

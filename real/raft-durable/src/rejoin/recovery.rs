@@ -3,8 +3,8 @@
 //!
 //! Raft assumes that a server never forgets a vote or an entry that it has acknowledged. A server
 //! may have forgotten some if its directory is empty, restored from a copy, or has a log that is
-//! too short, or if a leader has counted an entry that the server lacks. Such a server is
-//! *recovering*, and records that on its disk.
+//! too short, if a leader has counted an entry that the server lacks, or if another directory has
+//! taken its place meanwhile. Such a server is *recovering*, and records that on its disk.
 //!
 //! # The rule
 //!
@@ -60,25 +60,41 @@
 //! round, which is the second case above. When the old machine learns of the new directory id, it
 //! marks itself as recovering, and waits for as long as its peers' addresses lead elsewhere.
 //!
-//! This assumes that the group has been founded, and that an address is not changed back to the old
-//! machine. Changing it back is like restoring a copy, so the operator must declare it as such.
+//! This assumes that the group has been founded.
 //!
-//! # A copied directory
+//! # A directory that comes back
+//!
+//! A replaced directory is undamaged, but has forgotten everything that its replacement has
+//! acknowledged. It comes back if, for example, a server boots once without its volume. So every
+//! server stores the ids that it has found, and which of them are replaced:
+//!
+//! * An answer counts for step 1 only once the answering server has stored that the new id replaces
+//!   all others.
+//! * A recovering server adds the tables of all its peers to its own, in the first round.
+//! * A server ignores a replaced directory, and answers its questions by telling it to recover.
+//!
+//! Once a replacement takes part, every intact peer therefore knows that the old directory is
+//! replaced. Either it has stored that for step 1, or it has recovered later, and has then learned
+//! it from a peer that step 2 counted as intact. The old directory needs the answers of a majority
+//! before it takes part, even in an ordinary restart. So it finds out, unless that whole majority
+//! is recovering, and such servers neither vote for it nor follow it.
+//!
+//! A directory that never takes part should replace nothing, or else two volumes that were not
+//! mounted would count as lost for good. So a server first performs steps 1 and 2 under a
+//! *provisional* id, which its peers do not store, and only then starts again under its final id.
+//!
+//! # A whole backup
 //!
 //! A directory notices that its files are copies, but not whether anything has happened since they
-//! were copied. Its server recovers like any other, and its peers count it as recovering, but it
-//! skips step 2. Otherwise a whole backup could never start. A peer that has never seen a term shows
-//! that this is not a whole backup, so step 2 then applies.
+//! were copied. So its server recovers, and step 2 stops a majority of such servers.
 //!
-//! Step 2 changes nothing. It only checks what the second case above assumes: that no majority has
-//! forgotten a decision. So the proof holds unchanged while at most half of the servers are copies
-//! or recovering. It also holds for the copies of one backup, taken while all servers were stopped,
-//! because they have forgotten nothing that was decided before the backup. From any other majority
-//! that includes copies, the group continues with the most complete surviving log.
-//!
-//! Until such a server has recovered, its disk keeps the evidence of the copy, and not the state
-//! *recovering*. After a crash it is therefore still a copy, whereas the copy of a server that was
-//! recovering still performs step 2.
+//! The exception is a group in which **all** servers are copies. The operator has then restored a
+//! backup or moved the group, and the decisions that count are those in the copies. A server that
+//! sees this under its final id stores it, and step 2 no longer counts that server as recovering,
+//! because it has forgotten none of those decisions. No server passes step 2 before so many have
+//! stored this that the others are a minority. Those can then recover in the ordinary way, whatever
+//! the order of the servers, and whichever of them crash. A server of a whole backup keeps its id
+//! in a crash, so that it can be told if it has been replaced.
 //!
 //! # An ordinary restart
 //!
@@ -100,7 +116,11 @@
 use raft::{Index, ServerId, Term, Time, request_vote::RequestVoteArgs, state::Core};
 use serde::{Deserialize, Serialize};
 
-use super::record::{GroupId, Identity, Membership, Mismatch, Record};
+use super::{
+    directories::{Directories, REPLACED, final_id, is_provisional, provisional_id},
+    note::{CopyState, Note},
+    record::{GroupId, Identity, Membership, Mismatch, Record},
+};
 use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 
 /// The term and index of a log's last entry. The greater value is more up-to-date (§5.4.1).
@@ -125,8 +145,41 @@ pub(crate) struct Answer {
     /// knows the asking server to have stored (its `match_index` for that server). Otherwise
     /// `None`.
     pub(super) acknowledged: Option<LogEnd>,
-    /// The directory that the answering server has found at its address for the asking server.
+    /// The directory that the answering server has found at its address for the asking server, or
+    /// [`REPLACED`].
     pub(super) found_directory: Option<DirectoryId>,
+}
+
+/// An [`Answer`], and the further facts that only a recovering server needs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Report {
+    pub(super) answer: Answer,
+    pub(super) copy: CopyState,
+    pub(super) directories: Directories,
+}
+
+impl From<Answer> for Report {
+    fn from(answer: Answer) -> Report {
+        Report { answer, copy: CopyState::NoCopy, directories: Directories::default() }
+    }
+}
+
+/// The answers of one round of questions, each with the answering server's copy state.
+type Round = Vec<(Answer, CopyState)>;
+
+/// The result of step 2 for one round.
+#[derive(Clone, Copy, Debug)]
+struct Census {
+    /// Whether a majority of the group may have forgotten a decision.
+    is_majority_forgetful: bool,
+    /// Whether all servers are copies, and most of them are copies of intact directories.
+    is_whole_backup: bool,
+}
+
+impl Census {
+    fn is_lost(self) -> bool {
+        self.is_majority_forgetful && !self.is_whole_backup
+    }
 }
 
 /// When a question was sent. This decides whether its answer is out of date.
@@ -134,6 +187,8 @@ pub(crate) struct Answer {
 pub(super) struct AskedAt {
     round: u64,
     directory_changes: u64,
+    /// The directory id of the server that asked.
+    asked_as: DirectoryId,
 }
 
 /// What is known about another server.
@@ -141,12 +196,14 @@ pub(super) struct AskedAt {
 struct PeerState {
     /// The peer's answer in the current round of questions.
     answer: Option<Answer>,
+    /// The copy state that came with `answer`.
+    copy: CopyState,
     /// The peer's latest answer in any round.
     latest: Option<Answer>,
     /// Whether the latest call to the peer has failed or timed out.
     is_silent: bool,
-    /// Whether the peer's latest answer shows no conflict with this group's id and size. False
-    /// until the peer has answered.
+    /// Whether the peer's latest answer shows no conflict with this group's id and size, and comes
+    /// from a directory that is not replaced. False until the peer has answered.
     is_verified: bool,
     /// The peer's identity, if its latest answer shows that it belongs to another group.
     foreign: Option<Identity>,
@@ -165,12 +222,16 @@ pub(super) struct Recovery {
     /// The next [`Record`] of this server's membership, which takes effect once both that record
     /// and the log are durable.
     unsaved: Option<Record>,
-    /// A random ID, used if this server has to choose the ID of its group or its directory.
+    copy: CopyState,
+    directories: Directories,
+    /// The note that is on the disk.
+    saved: Note,
+    /// A random ID, used if this server has to choose the ID of its group.
     proposal: GroupId,
+    /// The random number from which the next directory ID is made.
+    directory_seed: u64,
     accepts_loss: bool,
     may_found: bool,
-    /// Whether the server is recovering only because its files are copies.
-    is_copy: bool,
     /// Whether the directory was empty when the server started. If so, it cannot be an old copy
     /// that was made while the group was being founded.
     started_empty: bool,
@@ -178,23 +239,18 @@ pub(super) struct Recovery {
     peers: Vec<PeerState>,
     round: u64,
     /// The peers' answers from the previous round, in which each peer was asked for its state once.
-    previous: Option<Vec<Answer>>,
+    previous: Option<Round>,
     floor: Option<LogEnd>,
     has_reached_floor: bool,
     is_lost: bool,
 }
 
 impl Recovery {
-    /// Starts with the record from the disk. `proposal` is a random number.
-    pub(super) fn new(
-        me: ServerId,
-        mut record: Record,
-        proposal: GroupId,
-        accepts_loss: bool,
-    ) -> Recovery {
-        let proposal = proposal.max(ORIGINAL_DIRECTORY + 1);
-        if record.membership == Membership::Recovering {
-            record.directory = proposal;
+    /// Starts with the note from the disk. `proposal` is a random number.
+    pub(super) fn new(me: ServerId, note: Note, proposal: GroupId, accepts_loss: bool) -> Recovery {
+        let Note { mut record, copy, directories } = note;
+        if record.membership == Membership::Recovering && copy != CopyState::WholeBackup {
+            record.directory = provisional_id(proposal);
         }
         if record.membership == Membership::Empty && me == 0 {
             record.identity.group = Some(proposal);
@@ -203,10 +259,13 @@ impl Recovery {
             me,
             record,
             unsaved: None,
+            copy,
+            saved: Note { record, copy, directories: directories.clone() },
+            directories,
             proposal,
+            directory_seed: proposal,
             accepts_loss,
             may_found: true,
-            is_copy: false,
             started_empty: record.membership == Membership::Empty,
             peers: vec![PeerState::default(); record.identity.servers],
             round: 0,
@@ -215,12 +274,6 @@ impl Recovery {
             has_reached_floor: false,
             is_lost: false,
         }
-    }
-
-    /// Makes a founder or a member recover, because its files are copies. Call this at the start.
-    pub(super) fn distrust_copy(&mut self) {
-        self.record = Record { directory: self.proposal, ..self.record.marked_as_recovering() };
-        self.is_copy = true;
     }
 
     /// Keeps an empty server from becoming a founder.
@@ -287,7 +340,13 @@ impl Recovery {
     }
 
     fn directory_of(&self, server: ServerId) -> Option<DirectoryId> {
-        self.peers.get(server)?.directory
+        let directory = self.peers.get(server)?.directory;
+        directory.filter(|&directory| !self.directories.is_replaced(server, directory))
+    }
+
+    /// Returns the copy state on which other servers may rely, even if this server crashes.
+    fn durable_copy_state(&self) -> CopyState {
+        self.copy.min(self.saved.copy)
     }
 
     /// Returns whether the server is stuck at step 2 of the recovery rule, because a majority has
@@ -322,7 +381,8 @@ impl Recovery {
 
     /// Returns the value to keep with a question that is sent to `server` now.
     pub(super) fn asked_at(&self, server: ServerId) -> AskedAt {
-        AskedAt { round: self.round, directory_changes: self.peers[server].directory_changes }
+        let directory_changes = self.peers[server].directory_changes;
+        AskedAt { round: self.round, directory_changes, asked_as: self.record.directory }
     }
 
     /// Returns whether the sender of `question` is waiting until this server has found it at its
@@ -353,22 +413,30 @@ impl Recovery {
 
     /// Returns this server's state as the answer to a peer's `question`. The answer must not be
     /// sent before Raft's state is durable.
-    pub(super) fn answer_state_request(&self, question: &Question, core: &mut Core) -> Answer {
+    pub(super) fn answer_state_request(&self, question: &Question, core: &mut Core) -> Report {
+        let is_recovering = question.record.membership == Membership::Recovering;
         let mut acknowledged = None;
         if !self.record.conflicts_with(&question.record) && !self.should_ask_back(question) {
-            if question.record.membership == Membership::Recovering {
+            if is_recovering {
                 // The leader would otherwise never resend the entries that the server has lost.
                 core.forget_progress(question.server);
             }
             let progress = core.progress_of(question.server);
             acknowledged = progress.map(|(index, _)| (core.log().term(index).unwrap_or(0), index));
         }
-        Answer {
-            record: self.record,
-            term: core.state().0,
-            log_end: log_end(core),
-            acknowledged,
-            found_directory: self.directory_of(question.server),
+        let found_directory =
+            if self.directories.is_replaced(question.server, question.record.directory) {
+                Some(REPLACED)
+            } else if is_recovering && self.directories != self.saved.directories {
+                None
+            } else {
+                self.directory_of(question.server)
+            };
+        let (record, term, log_end) = (self.record, core.state().0, log_end(core));
+        Report {
+            answer: Answer { record, term, log_end, acknowledged, found_directory },
+            copy: self.durable_copy_state(),
+            directories: self.directories.clone(),
         }
     }
 
@@ -377,38 +445,62 @@ impl Recovery {
         self.peers[server].is_silent = true;
     }
 
-    /// Handles the answer to a question.
-    pub(super) fn handle_state_reply(
-        &mut self,
-        AskedAt { round, directory_changes }: AskedAt,
-        from: ServerId,
-        answer: Answer,
-        core: &mut Core,
-        now: Time,
-    ) {
+    /// Notes which directory has answered at the address of `from`. Returns whether the answer is
+    /// current and comes from this group.
+    fn identify_peer(&mut self, asked_at: AskedAt, from: ServerId, answer: Answer) -> bool {
         let is_foreign = self.record.conflicts_with(&answer.record);
         let peer = &mut self.peers[from];
         let Record { membership, identity, directory } = answer.record;
         let directory = (!is_foreign && membership != Membership::Empty).then_some(directory);
         if directory != peer.directory {
-            if directory_changes != peer.directory_changes {
+            if asked_at.directory_changes != peer.directory_changes {
                 // This may be a late answer from the previous directory.
-                return;
+                return false;
             }
-            (peer.directory, peer.directory_changes) = (directory, directory_changes + 1);
+            (peer.directory, peer.directory_changes) = (directory, peer.directory_changes + 1);
         }
+        let is_replaced = directory.is_some_and(|id| self.directories.is_replaced(from, id));
         peer.latest = Some(answer);
-        peer.foreign = is_foreign.then_some(answer.record.identity);
-        (peer.is_silent, peer.is_verified) = (is_foreign, !is_foreign);
-        if is_foreign || round != self.round {
+        peer.foreign = is_foreign.then_some(identity);
+        peer.is_silent = is_foreign || is_replaced;
+        peer.is_verified = !peer.is_silent;
+        if let Some(directory) = directory.filter(|&id| !is_provisional(id) && !is_replaced) {
+            if membership == Membership::Recovering {
+                self.directories.insert_replacement(from, directory);
+            } else if answer.found_directory == Some(self.record.directory) {
+                // A member that calls another server under this ID may be in a copy of this group.
+                self.directories.insert(from, directory);
+            }
+        }
+        !is_foreign
+    }
+
+    /// Handles the answer to a question.
+    pub(super) fn handle_state_reply(
+        &mut self,
+        asked_at: AskedAt,
+        from: ServerId,
+        Report { answer, copy, directories }: Report,
+        core: &mut Core,
+        now: Time,
+    ) {
+        if !self.identify_peer(asked_at, from, answer) || asked_at.asked_as != self.record.directory
+        {
             return;
+        }
+        let has_formed = self.record.membership.knows_group_has_formed();
+        if has_formed && answer.found_directory == Some(REPLACED) {
+            return self.begin_recovery(core, now);
         }
         let is_found = answer.found_directory == Some(self.record.directory);
-        if self.record.membership == Membership::Recovering && !is_found {
+        let is_awaited = self.record.membership != Membership::Recovering || is_found;
+        if !self.peers[from].is_verified || asked_at.round != self.round || !is_awaited {
             return;
         }
-        let is_replaced = answer.found_directory.is_some() && !is_found;
-        peer.answer = Some(answer);
+        self.directories.merge(directories);
+        (self.peers[from].answer, self.peers[from].copy) = (Some(answer), copy);
+        let is_replaced = !is_found && answer.found_directory.is_some_and(|id| !is_provisional(id));
+        let Record { membership, identity, .. } = answer.record;
         match self.record.membership {
             Membership::Empty if membership.knows_group_has_formed() => {
                 self.begin_recovery(core, now);
@@ -439,9 +531,17 @@ impl Recovery {
             core.observe_term(core.state().0 + 1, now);
         }
         self.record = self.record.marked_as_recovering();
-        self.record.directory = self.proposal;
+        // A replaced ID must not be used again, and `final_id` drops the two lowest bits.
+        self.directory_seed = self.directory_seed.wrapping_add(4);
+        self.record.directory = provisional_id(self.directory_seed);
+        self.copy = self.copy.min(CopyState::Incomplete);
         self.unsaved = Some(self.record);
         (self.floor, self.has_reached_floor) = (None, false);
+        self.discard_answers();
+    }
+
+    /// Restarts step 1, because the answers so far were given to another directory ID.
+    fn discard_answers(&mut self) {
         self.begin_next_round();
         self.previous = None;
     }
@@ -472,27 +572,37 @@ impl Recovery {
         }
     }
 
-    /// Returns the changed membership record, which the caller must save once the log is durable.
-    /// Returns `None` if the record has not changed.
-    pub(super) fn unsaved_record(&self) -> Option<Record> {
-        self.unsaved
+    /// Returns the note if it has changed. The caller must save it once the log is durable.
+    pub(super) fn unsaved_note(&self) -> Option<Note> {
+        let record = self.unsaved.unwrap_or(self.record);
+        let is_recovering = record.membership == Membership::Recovering;
+        let copy = if is_recovering { self.copy } else { CopyState::NoCopy };
+        let note = Note { record, copy, directories: self.directories.clone() };
+        (self.unsaved.is_some() || note != self.saved).then_some(note)
     }
 
-    /// Returns what to write to the disk for `record`. A copy is not stored as recovering.
-    pub(super) fn record_to_store(&self, record: Record) -> Record {
-        if self.is_copy { Record { membership: Membership::Member, ..record } } else { record }
+    /// Returns the note that is on the disk.
+    pub(super) fn saved_note(&self) -> &Note {
+        &self.saved
     }
 
-    /// Notes that `record` is durable.
-    pub(super) fn mark_record_saved(&mut self, record: Record) {
+    /// Notes that `note` is durable.
+    pub(super) fn mark_note_saved(&mut self, note: Note) {
+        let record = note.record;
         if self.unsaved == Some(record) {
             let was_founder = self.record.membership == Membership::Founder;
             if was_founder && record.membership == Membership::Member && self.started_empty {
                 (self.floor, self.has_reached_floor) = (Some((0, 0)), true);
             }
-            self.is_copy &= record.membership == Membership::Recovering;
+            if record.directory != self.record.directory {
+                self.discard_answers();
+            }
+            if record.membership == Membership::Member {
+                self.copy = CopyState::NoCopy;
+            }
             (self.record, self.unsaved) = (record, None);
         }
+        self.saved = note;
     }
 
     fn other_peers(&self) -> impl Iterator<Item = (ServerId, &PeerState)> {
@@ -515,37 +625,65 @@ impl Recovery {
     }
 
     /// Begins a new round of questions, and returns the answers from the round that has ended.
-    fn begin_next_round(&mut self) -> Vec<Answer> {
+    fn begin_next_round(&mut self) -> Round {
         self.round += 1;
-        self.peers.iter_mut().filter_map(|peer| peer.answer.take()).collect()
+        self.peers.iter_mut().filter_map(|peer| Some((peer.answer.take()?, peer.copy))).collect()
+    }
+
+    /// Counts the servers for step 2, including this recovering one.
+    fn take_census(&self, round: &Round) -> Census {
+        let peers = round.iter().map(|(answer, copy)| (answer.record.membership, *copy));
+        let servers = peers.chain([(Membership::Recovering, self.durable_copy_state())]);
+        let is_majority_below = |trusted| {
+            let doubtful = servers
+                .clone()
+                .filter(|&(membership, copy)| membership.may_have_lost_data() && copy < trusted);
+            doubtful.count() >= self.majority_size()
+        };
+        Census {
+            is_majority_forgetful: is_majority_below(CopyState::WholeBackup),
+            is_whole_backup: servers.clone().all(|(_, copy)| copy != CopyState::NoCopy)
+                && !is_majority_below(CopyState::Unconfirmed),
+        }
+    }
+
+    /// Performs step 2, and returns whether the server may go on to step 3.
+    fn passes_step_2(&mut self, first: &Round, second: &Round, has_leader: bool) -> bool {
+        let census = self.take_census(second);
+        if census.is_lost() && !self.accepts_loss {
+            // While a whole backup starts, the answers of one round can be from before and after
+            // the first server has recovered.
+            let is_certain = self.take_census(first).is_lost();
+            self.is_lost = is_certain && !(self.may_follow_leader() && has_leader);
+            return false;
+        }
+        self.is_lost = false;
+        if is_provisional(self.record.directory) {
+            let directory = final_id(self.directory_seed);
+            self.unsaved = Some(Record { directory, ..self.unsaved.unwrap_or(self.record) });
+            return false;
+        }
+        if census.is_whole_backup && self.copy == CopyState::Unconfirmed {
+            self.copy = CopyState::WholeBackup;
+        }
+        !census.is_majority_forgetful || self.accepts_loss
     }
 
     /// Performs steps 2 to 4 of the recovery rule, given the answers from two consecutive rounds of
     /// questions.
-    fn recover(&mut self, first: &[Answer], second: &[Answer], core: &mut Core, now: Time) {
+    fn recover(&mut self, first: &Round, second: &Round, core: &mut Core, now: Time) {
         if !self.adopt_group_id(first, second) || self.has_reached_floor {
             return;
         }
-        let answers = || first.iter().chain(second);
+        let answers = || first.iter().chain(second).map(|(answer, _)| answer);
         let term = answers().map(|answer| answer.term).max().unwrap_or(0);
-        let leader =
-            second.iter().find(|answer| answer.acknowledged.is_some() && answer.term == term);
+        let leader = answers()
+            .skip(first.len())
+            .find(|answer| answer.acknowledged.is_some() && answer.term == term);
         let is_recovering = self.record.membership == Membership::Recovering;
-        let forgetful = 1 + second
-            .iter()
-            .filter(|answer| answer.record.membership.may_have_lost_data())
-            .count();
-        // A server on an empty directory stays in term 0 until it has passed step 2.
-        let has_empty_peer = core.state().0 > 0
-            && second
-                .iter()
-                .any(|answer| answer.term == 0 && answer.record.membership.may_have_lost_data());
-        let skips_step_2 = !is_recovering || self.is_copy && !has_empty_peer || self.accepts_loss;
-        if forgetful >= self.majority_size() && !skips_step_2 {
-            self.is_lost = !self.may_follow_leader() || leader.is_none();
+        if is_recovering && !self.passes_step_2(first, second, leader.is_some()) {
             return;
         }
-        self.is_lost = false;
         if !self.may_follow_leader() {
             // Step 3.
             core.observe_term(term, now);
@@ -561,12 +699,12 @@ impl Recovery {
     }
 
     /// Adopts the group's id if this server has none. Returns false if its peers disagree about it.
-    fn adopt_group_id(&mut self, first: &[Answer], second: &[Answer]) -> bool {
+    fn adopt_group_id(&mut self, first: &Round, second: &Round) -> bool {
         if self.record.identity.group.is_some() {
             return true;
         }
         let mut ids =
-            first.iter().chain(second).filter_map(|answer| answer.record.saved_group_id());
+            first.iter().chain(second).filter_map(|(answer, _)| answer.record.saved_group_id());
         let known = ids.next();
         if ids.any(|id| Some(id) != known) {
             return false;
@@ -587,7 +725,7 @@ impl Recovery {
         let answers = self.begin_next_round();
         let empty = 1 + answers
             .iter()
-            .filter(|answer| answer.record.membership == Membership::Empty)
+            .filter(|(answer, _)| answer.record.membership == Membership::Empty)
             .count();
         let group = match first_server {
             Some(answer) => answer.record.identity.group,
@@ -595,7 +733,7 @@ impl Recovery {
             // saved, because it may have chosen that id before a crash or on an earlier disk.
             None => answers
                 .iter()
-                .find_map(|answer| answer.record.saved_group_id())
+                .find_map(|(answer, _)| answer.record.saved_group_id())
                 .or(Some(self.proposal)),
         };
         let is_second_round = self.previous.replace(answers).is_some();

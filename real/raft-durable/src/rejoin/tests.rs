@@ -2,8 +2,9 @@
 //! duplicated and delivered after their receiver has restarted. Servers crash between any two
 //! saves, and the network splits. Disks are emptied, cut short, or replaced by a copy from any
 //! earlier instant, within the limits that the manual states. Servers move to new machines while
-//! the old machines keep running under the same ids. The properties of Figure 3 are
-//! checked after every event, and each run must end with a leader and with every server recovered.
+//! the old machines keep running under the same ids. Servers, even a majority, boot without their
+//! volumes and later with them. The properties of Figure 3 are checked after every event, and each
+//! run must end with a leader and with every server recovered.
 
 mod directory;
 mod rule;
@@ -23,20 +24,16 @@ fn assert_group_survives_disk_faults(servers: usize) {
     for seed in 0..seed_count() {
         println!("{servers} servers, seed {seed}");
         let mut simulation = Simulation::new(servers, seed, &mut counts);
-        simulation.run_for(Duration::from_secs(20));
+        simulation.run_for(Duration::from_secs(30));
         simulation.run_without_faults();
     }
     println!("{servers} servers: {counts:?}");
-    let FaultAndCommitCounts { emptied, restored, copied, undeclared, cut, moved, committed } =
-        counts;
-    assert!(committed > 5 * seed_count());
+    let FaultAndCommitCounts { emptied, restored, copied, undeclared, cut, moved, .. } = counts;
+    assert!(counts.committed > 5 * seed_count());
+    let faults = [emptied, restored, copied, undeclared, cut, moved, counts.remounted];
     // A lone server has no peer to recover from, so it only crashes.
-    assert!(
-        servers == 1
-            || [emptied, restored, copied, undeclared, cut, moved]
-                .iter()
-                .all(|count| *count > seed_count() / 10)
-    );
+    assert!(servers == 1 || faults.iter().all(|count| *count > seed_count() / 10));
+    assert!(servers < 3 || counts.majority_unmounted > seed_count() / 10);
 }
 
 #[test]

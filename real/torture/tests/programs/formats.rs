@@ -85,8 +85,9 @@ fn the_stored_types_match_the_format_version() {
         ("shard on its way", layout::<Shard>()),
     ];
     let raft = [("raft", layout::<raft::ready::Head>()), ("entry", layout::<raft::log::Entry>())];
+    let [note, ..] = raft_durable::rejoin_layouts();
     let real_servers = [
-        ("note", raft_durable::rejoin_layouts().0),
+        ("note", note),
         ("command of ctrlerd", layout::<Request<ctrlerd::Command>>()),
         ("group IDs of ctrlerd", layout::<BTreeMap<Gid, u64>>()),
         ("group records of ctrlerd", layout::<ctrlerd::GroupRecords>()),
@@ -101,6 +102,7 @@ fn the_stored_types_match_the_format_version() {
 /// a new protocol version.
 #[test]
 fn the_messages_match_the_protocol_version() {
+    let [_, rejoining, reports] = raft_durable::rejoin_layouts();
     let parts = [
         ("Raft", RaftEnd::layout()),
         ("Lab 3", ServiceEnd::<Kv>::layout()),
@@ -113,10 +115,11 @@ fn the_messages_match_the_protocol_version() {
         // The leader sends its log entries to the followers.
         ("commands of a group", layout::<group::Command>()),
         ("commands of ctrlerd", layout::<Request<ctrlerd::Command>>()),
-        ("rejoining", raft_durable::rejoin_layouts().1),
+        ("rejoining", rejoining),
         ("chunks of a shard", ShardPieceEnd::layout()),
         ("contents of a chunk", layout::<Chunk>()),
         ("strangers", ClientEnd::<StrangerServiceRequest, StrangerServiceResponse>::layout()),
+        ("reports", reports),
     ];
     assert_matches_recording("protocol", PROTOCOL, &parts);
 }

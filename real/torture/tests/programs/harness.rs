@@ -102,6 +102,12 @@ impl Server {
         assert!(self.child.wait().expect("the process can be waited for").success());
     }
 
+    /// Waits until the server has exited by itself, and asserts that it reports a failure.
+    pub(crate) fn wait_for_failure(&mut self) {
+        wait_until("the server exits", || self.child.try_wait().is_ok_and(|exit| exit.is_some()));
+        assert_eq!(self.child.wait().expect("the process can be waited for").code(), Some(1));
+    }
+
     pub(crate) fn kill(&mut self) {
         self.child.kill().expect("it can be killed");
         self.child.wait().expect("the process can be waited for");

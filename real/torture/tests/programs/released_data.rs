@@ -17,13 +17,14 @@ const FIRST_RELEASE: &str = "d9b76f1";
 /// The release whose cluster of Lab 4 was killed during a chunked transfer.
 const RELEASE_WITH_TRANSFER: &str = "4f94beab";
 /// The releases that have archives of Labs 3 and 4, each with the data format that it writes.
-const RELEASES: [(&str, u8); 6] = [
+const RELEASES: [(&str, u8); 7] = [
     (FIRST_RELEASE, 1),
     ("c895a2b", 1),
     ("1494174", 2),
     ("8f2d8de3", 3),
     ("c17eba5b", 4),
     (RELEASE_WITH_TRANSFER, 4),
+    ("8f9fa17e", 4),
 ];
 
 #[test]

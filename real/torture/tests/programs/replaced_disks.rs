@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 
 use crate::harness::{
     Group, Server, copy_directory, in_both_labs, kvctl, kvctl_error, kvctl_output,
-    random_loopback_host,
+    random_loopback_host, wait_for_advice,
 };
 
 /// A server's data directory is first emptied, and then replaced by a copy that is valid but out of
@@ -146,12 +146,13 @@ fn a_server_whose_files_were_overwritten_with_a_copy_waits_for_all_its_peers() {
     });
 }
 
-/// Without the file `origin`, the copy is as unnoticeable as a snapshot of the volume.
+/// The present file `origin` stays, so this is as unnoticeable as a snapshot of the volume.
 #[test]
 fn a_server_that_is_told_that_it_was_restored_waits_for_all_its_peers() {
     assert_server_waits_for_all_peers(|folder, backup| {
-        copy_directory(backup, folder);
-        fs::remove_file(folder.join("origin")).expect("it exists");
+        for name in ["log-00000001", "note"] {
+            fs::copy(backup.join(name), folder.join(name)).expect("it exists");
+        }
         &["--restored"]
     });
 }
@@ -164,5 +165,88 @@ fn a_server_with_a_truncated_log_waits_for_all_its_peers() {
         let value = bytes.windows(12).position(|window| window == b"acknowledged");
         fs::write(&log, &bytes[..value.expect("it was saved")]).expect("the write succeeds");
         &[]
+    });
+}
+
+/// Moves a server's directory to `volume`, or back from there, as a mount that fails or succeeds.
+fn swap_volume(group: &Group, id: usize, volume: &Path) {
+    let hidden = volume.with_extension("hidden");
+    fs::create_dir_all(volume).expect("it can be created");
+    for (from, to) in [(group.folder(id), &*hidden), (volume, group.folder(id)), (&hidden, volume)]
+    {
+        fs::rename(from, to).expect("it exists");
+    }
+}
+
+/// Server 0 acknowledges a write while its volume is not mounted. Then all servers restart, and the
+/// only other one that has the write comes last.
+#[test]
+fn a_directory_that_has_been_replaced_is_not_trusted_when_it_comes_back() {
+    in_both_labs(&[], |group, target| {
+        let run = |arguments: &[&str]| kvctl_output(&[target, arguments].concat());
+        let volume = group.folder(0).with_extension("volume");
+        run(&["put", "key", "before"]);
+        group.servers[0].terminate();
+        swap_volume(group, 0, &volume);
+        group.restart(0);
+        group.wait_until_healthy();
+        group.servers[2].kill();
+        run(&["put", "key", "acknowledged"]);
+        group.servers[..2].iter_mut().for_each(Server::kill);
+        swap_volume(group, 0, &volume);
+        [0, 2].into_iter().for_each(|id| group.restart(id));
+        group.servers[0].wait_for_log("will not vote until");
+        group.restart(1);
+        assert_eq!(run(&["get", "key"]), "acknowledged");
+        group.wait_until_healthy();
+    });
+}
+
+/// The directories that stood in never took part, so the originals are still intact.
+#[test]
+fn a_majority_on_copies_stops_until_the_originals_are_back() {
+    in_both_labs(&[], |group, target| {
+        let run = |arguments: &[&str]| kvctl_output(&[target, arguments].concat());
+        let volumes = [0, 1].map(|id| group.folder(id).with_extension("volume"));
+        run(&["put", "key", "before"]);
+        group.servers.iter_mut().for_each(Server::terminate);
+        (0..2).for_each(|id| copy_directory(group.folder(id), &volumes[id]));
+        (0..2).for_each(|id| group.restart(id));
+        run(&["put", "key", "acknowledged"]);
+        let swap_volumes = |group: &mut Group| {
+            group.servers.clear();
+            (0..2).for_each(|id| swap_volume(group, id, &volumes[id]));
+            group.restart_all(&[]);
+        };
+        swap_volumes(group);
+        wait_for_advice(&["--servers", &group.addresses()], "--accept-loss");
+        swap_volumes(group);
+        assert_eq!(run(&["get", "key"]), "acknowledged");
+        group.wait_until_healthy();
+    });
+}
+
+#[test]
+fn a_backup_that_was_copied_over_the_present_files_is_refused() {
+    in_both_labs(&[], |group, _| {
+        let backup = tempfile::tempdir().expect("a folder");
+        group.servers[0].terminate();
+        copy_directory(group.folder(0), backup.path());
+        group.restart(0);
+        group.servers[0].terminate();
+        torture::folder::copy(backup.path(), group.folder(0)).expect("the files can be written");
+        let output = group.server_command(0).output().expect("the program starts");
+        let message = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && message.contains("different moments"), "{message}");
+    });
+}
+
+#[test]
+fn a_server_whose_log_is_deleted_exits() {
+    in_both_labs(&[], |group, _| {
+        let folder = group.folder(0).to_owned();
+        fs::remove_file(folder.join("log-00000001")).expect("it exists");
+        group.servers[0].wait_for_log(&format!("{}: log-00000001 was deleted", folder.display()));
+        group.servers[0].wait_for_failure();
     });
 }

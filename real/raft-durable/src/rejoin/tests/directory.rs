@@ -8,7 +8,10 @@ use bytes::Bytes;
 use labgob::Tag;
 use raft::{Persister, persister::Change};
 
-use super::super::record::{Membership, Record};
+use super::super::{
+    note::Note,
+    record::{Membership, Record},
+};
 
 fn open_replaceable_storage(directory: &Path) -> Result<Persister, raft::persister::OpenError> {
     Persister::open(directory, "server").map(Persister::replaceable)
@@ -54,20 +57,19 @@ fn membership_and_group_size_are_read_from_data_format_2() {
         (3, Membership::Member),
     ] {
         let note = Tag::new("raft::Memory").encode(&(stored, vec![u64::MAX; 5])).expect("numbers");
-        assert_eq!(Record::decode(&note).expect("a note"), Record::new(membership, 5));
+        assert_eq!(Note::decode(&note), Ok(Record::new(membership, 5).into()));
     }
 }
 
 #[test]
 fn the_membership_record_is_read_from_data_format_3() {
     let note = Tag::new("raft::Record").encode(&(3_u32, Some(7_u64), 5_u64)).expect("numbers");
-    assert_eq!(Record::decode(&note), Ok(Record::new(Membership::Member, 5).with_group_id(7)));
+    assert_eq!(Note::decode(&note), Ok(Record::new(Membership::Member, 5).with_group_id(7).into()));
 }
 
-/// If this test fails, raise the version numbers of the data format and the protocol.
 #[test]
-fn the_membership_record_is_encoded_in_data_format_4() {
+fn the_membership_record_is_read_from_data_format_4() {
     let stored = Tag::new("raft::Record 4").encode(&(3_u32, Some(7_u64), 5_u64, 9_u64));
     let record = Record { directory: 9, ..Record::new(Membership::Member, 5).with_group_id(7) };
-    assert_eq!(record.encode(), stored.expect("numbers"));
+    assert_eq!(Note::decode(&stored.expect("numbers")), Ok(record.into()));
 }

@@ -8,8 +8,10 @@ use raft::{
 };
 
 use super::super::{
+    directories::{Directories, REPLACED, is_provisional, provisional_id},
+    note::{CopyState, Note},
     record::{Identity, Membership, Mismatch, Record},
-    recovery::{Answer, LogEnd, Recovery},
+    recovery::{Answer, LogEnd, Question, Recovery, Report},
 };
 
 const GROUP_ID: u64 = 7;
@@ -32,25 +34,38 @@ fn member_answer(term: Term, log_end: LogEnd) -> Answer {
 }
 
 impl ServerUnderTest {
+    /// Returns a server that has its final directory id.
     fn new(membership: Membership) -> ServerUnderTest {
-        let recovery =
-            Recovery::new(0, Record::new(membership, 3).with_group_id(GROUP_ID), 1, false);
+        let record = Record::new(membership, 3).with_group_id(GROUP_ID);
+        let mut server = ServerUnderTest::start(record.into());
+        while is_provisional(server.recovery.membership_record().directory) {
+            server.deliver_answers([Some(member_answer(0, (0, 0))); 2]);
+        }
+        server
+    }
+
+    fn start(note: Note) -> ServerUnderTest {
+        let recovery = Recovery::new(0, note, 1, false);
         ServerUnderTest { core: Core::new(0, 3, Saved::default(), 1, Time::ZERO), recovery }
     }
 
     /// Delivers one round of answers from servers 1 and 2. `None` is a failed call. The peers have
     /// found this server's directory, unless an answer contains another one.
     fn deliver_answers(&mut self, answers: [Option<Answer>; 2]) {
+        self.deliver_reports(answers.map(|answer| answer.map(Report::from)));
+    }
+
+    fn deliver_reports(&mut self, reports: [Option<Report>; 2]) {
         let asked_at = [0, 1, 2].map(|server| self.recovery.asked_at(server));
         let directory = self.recovery.membership_record().directory;
-        for (from, answer) in (1..).zip(answers) {
-            match answer {
-                Some(mut answer) => {
-                    answer.found_directory.get_or_insert(directory);
+        for (from, report) in (1..).zip(reports) {
+            match report {
+                Some(mut report) => {
+                    report.answer.found_directory.get_or_insert(directory);
                     self.recovery.handle_state_reply(
                         asked_at[from],
                         from,
-                        answer,
+                        report,
                         &mut self.core,
                         Time::ZERO,
                     );
@@ -59,9 +74,15 @@ impl ServerUnderTest {
             }
         }
         self.recovery.advance(&mut self.core, Time::ZERO);
-        if let Some(record) = self.recovery.unsaved_record() {
-            self.recovery.mark_record_saved(record);
+        if let Some(note) = self.recovery.unsaved_note() {
+            self.recovery.mark_note_saved(note);
         }
+    }
+
+    /// Returns the directory that this server reports to have found, when server 1 asks.
+    fn found_directory(&mut self, record: Record) -> Option<u64> {
+        let question = Question { server: 1, record };
+        self.recovery.answer_state_request(&question, &mut self.core).answer.found_directory
     }
 
     /// Returns a server that has received the same `answers` from its peers `rounds` times.
@@ -208,11 +229,11 @@ fn an_empty_server_founds_no_group_until_that_is_allowed() {
 /// The peer does not call this server, whose empty directory conflicts with no group.
 #[test]
 fn a_server_without_a_group_id_forwards_no_command_to_a_stranger() {
-    let mut recovery = Recovery::new(1, Record::new(Membership::Empty, 3), 1, false);
+    let mut recovery = Recovery::new(1, Record::new(Membership::Empty, 3).into(), 1, false);
     let mut core = Core::new(1, 3, Saved::default(), 1, Time::ZERO);
-    let found = [None, Some(0), Some(1)].map(|found_directory| {
+    let found = [None, Some(0), Some(provisional_id(5))].map(|found_directory| {
         let answer = Answer { found_directory, ..member_answer(5, (5, 8)) };
-        recovery.handle_state_reply(recovery.asked_at(0), 0, answer, &mut core, Time::ZERO);
+        recovery.handle_state_reply(recovery.asked_at(0), 0, answer.into(), &mut core, Time::ZERO);
         recovery.may_forward_to(0)
     });
     assert_eq!(found, [false, false, true]);
@@ -229,19 +250,61 @@ fn no_server_votes_when_a_majority_has_lost_data() {
     assert!(server.recovery.majority_has_lost_data() && !server.grants_vote(6, (5, 8)));
 }
 
-#[test]
-fn a_copy_goes_on_beside_other_copies_but_not_beside_an_empty_server() {
+/// Returns the answer of a recovering server with this directory id.
+fn recovering_answer(directory: u64) -> Answer {
     let record = Record::new(Membership::Recovering, 3).with_group_id(GROUP_ID);
-    for (term, is_lost) in [(5, false), (0, true)] {
-        let mut server = ServerUnderTest::new(Membership::Member);
-        server.core.observe_term(5, Time::ZERO);
-        server.recovery.distrust_copy();
-        let recovering = Answer { record, ..member_answer(term, (0, 0)) };
-        (0..2)
-            .for_each(|_| server.deliver_answers([recovering, member_answer(5, (0, 0))].map(Some)));
-        assert_eq!(server.recovery.majority_has_lost_data(), is_lost);
-        assert_eq!(server.recovery.may_campaign(), !is_lost);
+    Answer { record: Record { directory, ..record }, ..member_answer(5, (0, 0)) }
+}
+
+#[test]
+fn a_majority_of_copies_goes_on_only_if_all_servers_are_copies() {
+    use CopyState::{Incomplete, NoCopy, Unconfirmed, WholeBackup};
+    let copy = |copy| Report { copy, ..recovering_answer(9).into() };
+    let original = || Report::from(member_answer(5, (0, 0)));
+    for (peers, is_lost, recovers) in [
+        ([copy(Unconfirmed), original()], true, false),
+        ([copy(Unconfirmed), copy(NoCopy)], true, false),
+        ([copy(Incomplete), copy(Incomplete)], true, false),
+        // If the server recovered now, its peers could no longer see that all are copies.
+        ([copy(Unconfirmed), copy(Unconfirmed)], false, false),
+        ([copy(WholeBackup), copy(Unconfirmed)], false, true),
+        ([copy(WholeBackup), copy(Incomplete)], false, true),
+        ([copy(WholeBackup), original()], false, true),
+    ] {
+        let mut server =
+            ServerUnderTest::start(Note::from(member_answer(5, (0, 0)).record).marked_as_copy());
+        (0..10).for_each(|_| server.deliver_reports(peers.clone().map(Some)));
+        let found = (server.recovery.majority_has_lost_data(), server.recovery.may_campaign());
+        assert_eq!(found, (is_lost, recovers), "{peers:?}");
     }
+}
+
+#[test]
+fn a_new_directory_is_confirmed_only_once_the_old_one_is_stored_as_replaced() {
+    let mut server = ServerUnderTest::new(Membership::Member);
+    let (old, new) = (member_answer(5, (0, 0)), recovering_answer(9));
+    let ServerUnderTest { core, recovery } = &mut server;
+    recovery.handle_state_reply(recovery.asked_at(1), 1, new.into(), core, Time::ZERO);
+    assert_eq!(server.found_directory(new.record), None);
+    server.deliver_answers([None; 2]);
+    assert_eq!(server.found_directory(new.record), Some(9));
+
+    let mut restarted = ServerUnderTest::start(server.recovery.saved_note().clone());
+    (0..10).for_each(|_| restarted.deliver_answers([Some(old), None]));
+    assert_eq!(restarted.found_directory(old.record), Some(REPLACED));
+    assert!(!restarted.recovery.may_follow_leader() && !restarted.recovery.has_found(1, 0));
+}
+
+/// The peer in the replaced directory answers as a member, but a majority has lost data.
+#[test]
+fn a_recovering_server_learns_which_directories_are_replaced() {
+    let (member, mut directories) = (member_answer(5, (0, 0)), Directories::default());
+    directories.insert_replacement(1, 9);
+    let reports = [member.into(), Report { directories, ..member.into() }].map(Some);
+    let mut server = ServerUnderTest::new(Membership::Recovering);
+    (0..10).for_each(|_| server.deliver_reports(reports.clone()));
+    assert!(!server.recovery.may_follow_leader());
+    assert_eq!(server.found_directory(member.record), Some(REPLACED));
 }
 
 #[test]
@@ -293,7 +356,7 @@ fn a_late_answer_does_not_bring_a_replaced_directory_back() {
     let (asked_at, old) = (recovery.asked_at(1), member_answer(5, (0, 0)));
     let new = Answer { record: Record { directory: 99, ..old.record }, ..old };
     for answer in [new, old] {
-        recovery.handle_state_reply(asked_at, 1, answer, &mut core, Time::ZERO);
+        recovery.handle_state_reply(asked_at, 1, answer.into(), &mut core, Time::ZERO);
     }
     assert!(recovery.has_found(1, 99));
 }

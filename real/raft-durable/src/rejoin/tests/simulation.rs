@@ -18,8 +18,9 @@ use raft::{
 use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 
 use super::super::{
+    note::Note,
     record::{GroupId, Membership, Record},
-    recovery::{Answer, AskedAt, Question, Recovery},
+    recovery::{AskedAt, Question, Recovery, Report},
 };
 use crate::peer::DirectoryId;
 
@@ -36,12 +37,24 @@ struct SimulatedServer {
     /// The number of times that the server has started. A reply to a request that it sent before
     /// its latest start is dropped.
     incarnation: u32,
+    directory: Directory,
+    /// Earlier states of its directory, which serve as backups.
+    copies: Vec<Directory>,
+    /// The directory on a volume that is not mounted.
+    unmounted: Option<Directory>,
+}
+
+/// The contents of a data directory.
+#[derive(Clone)]
+struct Directory {
     disk: Saved,
-    record: Record,
-    /// Whether the disk shows that its files are copies.
-    is_copy: bool,
-    /// Earlier states of its disk, which serve as backups.
-    copies: Vec<(Saved, Record)>,
+    note: Note,
+}
+
+impl Directory {
+    fn empty(servers: usize) -> Directory {
+        Directory { disk: Saved::default(), note: Record::new(Membership::Empty, servers).into() }
+    }
 }
 
 /// An event of the simulation.
@@ -74,7 +87,7 @@ enum Event {
         incarnation: u32,
         from: Address,
         /// When the peer was asked, and its answer. `None` if the call has failed.
-        answer: Option<(AskedAt, Answer)>,
+        answer: Option<(AskedAt, Report)>,
     },
     /// A server asks its peers for their state.
     Ask {
@@ -103,6 +116,8 @@ pub(super) struct FaultAndCommitCounts {
     pub(super) undeclared: u64,
     pub(super) cut: u64,
     pub(super) moved: u64,
+    pub(super) remounted: u64,
+    pub(super) majority_unmounted: u64,
     pub(super) committed: u64,
 }
 
@@ -121,6 +136,8 @@ pub(super) struct Simulation<'a> {
     /// The server whose disk was replaced by an old copy without its knowledge, until it has caught
     /// up.
     restored: Option<Address>,
+    /// Whether most servers run without their volumes. No other disk fails meanwhile.
+    is_majority_unmounted: bool,
     leaders: BTreeMap<Term, (Address, u32)>,
     /// Every committed entry from index 1 on, with the term in which it was committed.
     committed: Vec<(Entry, Term)>,
@@ -137,10 +154,9 @@ impl<'a> Simulation<'a> {
             peers: Vec::new(),
             up: None,
             incarnation: 0,
-            disk: Saved::default(),
-            record: Record::new(Membership::Empty, servers),
-            is_copy: false,
+            directory: Directory::empty(servers),
             copies: Vec::new(),
+            unmounted: None,
         };
         let mut simulation = Simulation {
             now: Time::ZERO,
@@ -152,6 +168,7 @@ impl<'a> Simulation<'a> {
             event_count: 0,
             is_fault_free: false,
             restored: None,
+            is_majority_unmounted: false,
             leaders: BTreeMap::new(),
             committed: Vec::new(),
             group: None,
@@ -175,6 +192,7 @@ impl<'a> Simulation<'a> {
     /// Ends all faults. The group must recover while it is idle, and then commit a new entry.
     pub(super) fn run_without_faults(&mut self) {
         self.is_fault_free = true;
+        self.mount_majority();
         self.heal_network_and_start_servers();
         self.events.retain(|_, event| !matches!(event, Event::Client));
         self.run_for(Time::from_secs(10));
@@ -255,7 +273,9 @@ impl<'a> Simulation<'a> {
                     return self.receive_answer(from, incarnation, to, None);
                 }
                 let answer = self.step(to, |core, recovery, _| {
-                    (asked_at, recovery.answer_state_request(&question, core))
+                    let report = recovery.answer_state_request(&question, core);
+                    let is_whole = question.record.membership == Membership::Recovering;
+                    (asked_at, if is_whole { report } else { report.answer.into() })
                 });
                 self.send_message(Event::Answer { to: from, incarnation, from: to, answer });
                 if let Some((_, recovery)) = &self.machines[to].up
@@ -306,7 +326,7 @@ impl<'a> Simulation<'a> {
             return None;
         }
         if let Some(persist) = ready.persist {
-            save_to_disk(&mut self.machines[me].disk, persist);
+            save_to_disk(&mut self.machines[me].directory.disk, persist);
         }
         if self.maybe_back_up_or_crash(me) {
             return None;

@@ -12,9 +12,19 @@ const DISK_BACKUPS_MAX: usize = 8;
 /// How many servers move to a new machine in one run.
 const MOVES_MAX: usize = 3;
 
-impl SimulatedServer {
-    fn is_intact_member(&self) -> bool {
-        self.record.membership == Membership::Member && !self.is_copy
+impl Directory {
+    fn membership(&self) -> Membership {
+        self.note.record.membership
+    }
+
+    /// Returns the directory that a server finds after the files have been copied.
+    fn copied(self) -> Directory {
+        Directory { note: self.note.marked_as_copy(), ..self }
+    }
+
+    /// Returns the directory that a server finds if it is told that it may have lost data.
+    fn declared_as_restored(self) -> Directory {
+        Directory { note: self.note.marked_as_recovering(), ..self }
     }
 }
 
@@ -27,12 +37,9 @@ impl Simulation<'_> {
         if self.addresses.contains(&me) {
             machine.peers.clone_from(&self.addresses);
         }
-        let core = Core::new(machine.id, servers, machine.disk.clone(), seed, self.now);
-        let mut recovery = Recovery::new(machine.id, machine.record, self.rng.random(), false);
-        machine.is_copy &= !machine.record.membership.may_have_lost_data();
-        if machine.is_copy {
-            recovery.distrust_copy();
-        }
+        let Directory { disk, note } = machine.directory.clone();
+        let core = Core::new(machine.id, servers, disk, seed, self.now);
+        let recovery = Recovery::new(machine.id, note, self.rng.random(), false);
         machine.up = Some((core, recovery));
         let incarnation = machine.incarnation;
         self.schedule(Time::ZERO, Event::Ask { server: me, incarnation });
@@ -46,10 +53,7 @@ impl Simulation<'_> {
             if machine.copies.len() == DISK_BACKUPS_MAX {
                 machine.copies.swap_remove(self.rng.random_range(0..DISK_BACKUPS_MAX));
             }
-            // Even a snapshot of the volume would keep the evidence that the files are copies.
-            let record = machine.record;
-            let record = if machine.is_copy { record.marked_as_recovering() } else { record };
-            machine.copies.push((machine.disk.clone(), record));
+            machine.copies.push(machine.directory.clone());
         }
         let crashes = self.fault_occurs(1);
         if crashes {
@@ -63,11 +67,12 @@ impl Simulation<'_> {
     pub(super) fn make_random_change(&mut self) {
         let servers = self.machines.len();
         let me = *self.addresses.choose(&mut self.rng).expect("a group has servers");
-        match self.rng.random_range(0..20) {
+        match self.rng.random_range(0..30) {
             0 => self.machines[me].up = None,
+            1..=4 | 12..=26 if self.is_majority_unmounted => self.mount_majority(),
             1 => self.wipe_disk(me),
             2 => self.restore_backup(me),
-            3 => self.restore_backup_silently(me),
+            3 | 26 => self.restore_backup_silently(me),
             4 => self.restore_truncated_backup(me),
             5..=9 => (0..servers).for_each(|me| {
                 if self.machines[me].up.is_none() && self.rng.random() {
@@ -78,37 +83,115 @@ impl Simulation<'_> {
             12..=13 => self.move_to_new_machine(me),
             14..=15 => self.copy_backup_back(me),
             16 => self.restore_whole_backup(),
+            17..=21 => self.unmount_or_mount_volume(me),
+            22..=25 => self.unmount_majority(me),
             _ => self.side.fill(0),
         }
+    }
+
+    /// Returns whether the machine's directory has forgotten nothing. A directory whose id some
+    /// peer has stored as replaced may not know that yet.
+    fn is_intact(&self, machine: &SimulatedServer) -> bool {
+        let id = machine.directory.note.record.directory;
+        let directories = self.machines.iter().flat_map(|peer| {
+            let in_memory = peer.up.as_ref().and_then(|(_, recovery)| recovery.unsaved_note());
+            [peer.directory.note.clone()].into_iter().chain(in_memory)
+        });
+        let mut tables = directories.map(|note| note.directories);
+        !machine.directory.membership().may_have_lost_data()
+            && !tables.any(|table| table.is_replaced(machine.id, id))
+    }
+
+    fn is_intact_member(&self, machine: &SimulatedServer) -> bool {
+        machine.directory.membership() == Membership::Member && self.is_intact(machine)
+    }
+
+    fn are_all_intact_members(&self) -> bool {
+        self.addresses.iter().all(|&me| self.is_intact_member(&self.machines[me]))
     }
 
     /// Returns whether server `me` can lose data without a majority of the servers having lost
     /// data.
     fn can_safely_lose_data(&self, me: Address) -> bool {
-        let forgetful = self
-            .other_machines(me)
-            .filter(|other| other.is_copy || other.record.membership.may_have_lost_data())
-            .count();
+        let forgetful = self.other_machines(me).filter(|other| !self.is_intact(other)).count();
         forgetful < self.addresses.len() / 2
     }
 
-    fn replace_disk(&mut self, me: Address, disk: Saved, record: Record) {
-        let machine = &mut self.machines[me];
-        (machine.up, machine.disk, machine.record, machine.is_copy) = (None, disk, record, false);
+    /// Stops the server, gives it another directory, and perhaps starts it. Returns the old one.
+    fn replace_disk(&mut self, me: Address, directory: Directory) -> Directory {
+        self.machines[me].up = None;
+        let old = std::mem::replace(&mut self.machines[me].directory, directory);
         if self.rng.random() {
             self.start_server(me);
         }
+        old
     }
 
     /// Replaces the server's disk with an empty one, unless a majority would then have lost data.
     fn wipe_disk(&mut self, me: Address) {
         if self.can_safely_lose_data(me) {
             self.counts.emptied += 1;
-            self.replace_disk(
-                me,
-                Saved::default(),
-                Record::new(Membership::Empty, self.addresses.len()),
-            );
+            self.replace_disk(me, Directory::empty(self.addresses.len()));
+        }
+    }
+
+    /// Mounts a volume that is not mounted, or else starts server `me` without its volume. Neither
+    /// directory can tell that the other has been in use.
+    fn unmount_or_mount_volume(&mut self, me: Address) {
+        let mut addresses = self.addresses.iter().copied();
+        let me = addresses.find(|&me| self.machines[me].unmounted.is_some()).unwrap_or(me);
+        if self.machines[me].directory.membership() != Membership::Member
+            || !self.can_safely_lose_data(me)
+        {
+            return;
+        }
+        let Some(volume) = self.machines[me].unmounted.take() else {
+            let empty = Directory::empty(self.addresses.len());
+            self.machines[me].unmounted = Some(self.replace_disk(me, empty));
+            return self.heal_network_and_start_servers();
+        };
+        self.counts.remounted += 1;
+        let interim = self.replace_disk(me, volume);
+        self.machines[me].unmounted = Some(interim).filter(|_| self.rng.random());
+        // All servers restart, and those with the shortest logs form a majority with this one.
+        let mut servers = self.addresses.clone();
+        servers.sort_by_key(|&server| {
+            let disk = &self.machines[server].directory.disk;
+            (server != me, disk.head.last_included_index + disk.entries.len() as Index)
+        });
+        for (rank, &server) in servers.iter().enumerate() {
+            self.side[server] = u32::from(rank > servers.len() / 2);
+            self.start_server(server);
+        }
+    }
+
+    /// Starts a majority on empty directories or on old copies, but not the server `original`. The
+    /// group must lose nothing, and must continue once the volumes are mounted again.
+    fn unmount_majority(&mut self, original: Address) {
+        let servers = self.addresses.len();
+        if servers < 3 || !self.are_all_intact_members() {
+            return;
+        }
+        self.counts.majority_unmounted += 1;
+        self.is_majority_unmounted = true;
+        self.machines.iter_mut().for_each(|machine| machine.unmounted = None);
+        let others = self.addresses.clone().into_iter().filter(|&me| me != original);
+        for me in others.take(servers / 2 + 1) {
+            let copy = self.random_backup(me).filter(|_| self.rng.random_ratio(3, 4));
+            let other = copy.map_or_else(|| Directory::empty(servers), Directory::copied);
+            self.machines[me].unmounted = Some(self.replace_disk(me, other));
+            self.start_server(me);
+        }
+    }
+
+    /// Undoes [`Simulation::unmount_majority`], if that is in effect.
+    pub(super) fn mount_majority(&mut self) {
+        if std::mem::take(&mut self.is_majority_unmounted) {
+            for me in self.addresses.clone() {
+                if let Some(volume) = self.machines[me].unmounted.take() {
+                    self.replace_disk(me, volume);
+                }
+            }
         }
     }
 
@@ -116,8 +199,10 @@ impl Simulation<'_> {
     /// leaves `old` running. Some peers are restarted with the new address now, and the rest later.
     fn move_to_new_machine(&mut self, old: Address) {
         let (servers, new) = (self.addresses.len(), self.machines.len());
-        let is_founded =
-            self.machines.iter().all(|machine| machine.record.membership != Membership::Founder);
+        let is_founded = self
+            .machines
+            .iter()
+            .all(|machine| machine.directory.membership() != Membership::Founder);
         if self.group.is_none()
             || !is_founded
             || new == servers + MOVES_MAX
@@ -126,23 +211,18 @@ impl Simulation<'_> {
             return;
         }
         self.counts.moved += 1;
-        let (disk, record) = match self.random_backup(old).filter(|_| self.rng.random()) {
-            Some(backup) => backup,
-            None => (Saved::default(), Record::new(Membership::Empty, servers)),
-        };
-        let (id, peers, copies) = (self.machines[old].id, Vec::new(), Vec::new());
+        let backup = self.random_backup(old).filter(|_| self.rng.random());
         self.machines.push(SimulatedServer {
-            id,
-            peers,
+            id: self.machines[old].id,
+            peers: Vec::new(),
             up: None,
             incarnation: 0,
-            disk,
-            record,
-            is_copy: true,
-            copies,
+            directory: backup.map_or_else(|| Directory::empty(servers), Directory::copied),
+            copies: Vec::new(),
+            unmounted: None,
         });
         self.side.push(0);
-        self.addresses[id] = new;
+        self.addresses[self.machines[old].id] = new;
         for me in self.addresses.clone() {
             if me == new || self.rng.random_ratio(7, 8) {
                 self.start_server(me);
@@ -152,20 +232,18 @@ impl Simulation<'_> {
 
     /// Returns a backup of the server's disk from a random earlier instant. Returns `None` if there
     /// is no backup, if the group has not been founded yet, or if the backup has another group id.
-    fn random_backup(&mut self, me: Address) -> Option<(Saved, Record)> {
+    fn random_backup(&mut self, me: Address) -> Option<Directory> {
         let copy = self.machines[me].copies.choose(&mut self.rng)?;
         self.group
-            .is_some_and(|id| copy.1.saved_group_id().is_none_or(|own| own == id))
+            .is_some_and(|id| copy.note.record.saved_group_id().is_none_or(|own| own == id))
             .then(|| copy.clone())
     }
 
     /// Restores a backup of the server's disk, and tells the server that it may have lost data.
     fn restore_backup(&mut self, me: Address) {
-        if let Some((disk, record)) =
-            self.random_backup(me).filter(|_| self.can_safely_lose_data(me))
-        {
+        if let Some(backup) = self.random_backup(me).filter(|_| self.can_safely_lose_data(me)) {
             self.counts.restored += 1;
-            self.replace_disk(me, disk, record.marked_as_recovering());
+            self.replace_disk(me, backup.declared_as_restored());
         }
     }
 
@@ -173,17 +251,15 @@ impl Simulation<'_> {
     fn copy_backup_back(&mut self, me: Address) {
         if let Some(backup) = self.random_backup(me).filter(|_| self.can_safely_lose_data(me)) {
             self.counts.copied += 1;
-            let machine = &mut self.machines[me];
-            (machine.disk, machine.record) = backup;
-            (machine.up, machine.is_copy) = (None, true);
+            self.replace_disk(me, backup.copied());
         }
     }
 
     /// Stops all servers, and replaces their files with copies that are taken at that moment.
     fn restore_whole_backup(&mut self) {
-        if self.addresses.iter().all(|&me| self.machines[me].is_intact_member()) {
-            for &me in &self.addresses {
-                (self.machines[me].up, self.machines[me].is_copy) = (None, true);
+        if self.are_all_intact_members() {
+            for me in self.addresses.clone() {
+                self.replace_disk(me, self.machines[me].directory.clone().copied());
             }
         }
     }
@@ -191,12 +267,14 @@ impl Simulation<'_> {
     /// Restores a backup of the server's disk without telling the server. No other fault happens
     /// until that server has caught up.
     fn restore_backup_silently(&mut self, me: Address) {
-        let are_intact = self.other_machines(me).all(SimulatedServer::is_intact_member);
-        if let Some((disk, record)) =
+        let are_intact = self.other_machines(me).all(|other| self.is_intact_member(other));
+        if let Some(backup) =
             self.random_backup(me).filter(|_| are_intact && self.can_safely_lose_data(me))
         {
             self.counts.undeclared += 1;
-            self.replace_disk(me, disk, record);
+            // The server also forgets which directories are replaced, so none may come back.
+            self.machines.iter_mut().for_each(|machine| machine.unmounted = None);
+            self.replace_disk(me, backup);
             self.restored = Some(me);
             self.heal_network_and_start_servers();
         }
@@ -206,13 +284,13 @@ impl Simulation<'_> {
     /// its end, and marks the server as recovering. `directory.rs` checks that a server detects a
     /// truncated log.
     fn restore_truncated_backup(&mut self, me: Address) {
-        let record = self.machines[me].record;
-        if let Some((mut disk, _)) =
+        let note = self.machines[me].directory.note.clone();
+        if let Some(Directory { mut disk, .. }) =
             self.random_backup(me).filter(|_| self.can_safely_lose_data(me))
         {
             self.counts.cut += 1;
             disk.entries.truncate(self.rng.random_range(0..=disk.entries.len()));
-            self.replace_disk(me, disk, record.marked_as_recovering());
+            self.replace_disk(me, Directory { disk, note }.declared_as_restored());
         }
     }
 
@@ -263,7 +341,7 @@ impl Simulation<'_> {
         me: Address,
         incarnation: u32,
         from: Address,
-        answer: Option<(AskedAt, Answer)>,
+        answer: Option<(AskedAt, Report)>,
     ) {
         if self.machines[me].incarnation != incarnation {
             return;
@@ -278,22 +356,21 @@ impl Simulation<'_> {
         self.advance_recovery_and_save(me);
     }
 
-    /// Applies the recovery rule, and saves the record. The server may crash before the save.
+    /// Applies the recovery rule, and saves the note. The server may crash before the save.
     fn advance_recovery_and_save(&mut self, me: Address) {
         self.step(me, |core, recovery, now| recovery.advance(core, now));
         let machine = &mut self.machines[me];
         let Some((_, recovery)) = &mut machine.up else { return };
-        if let Some(record) = recovery.unsaved_record() {
-            machine.record = recovery.record_to_store(record);
-            machine.is_copy &= record.membership != Membership::Member;
-            recovery.mark_record_saved(record);
+        if let Some(note) = recovery.unsaved_note() {
+            machine.directory.note = note.clone();
+            recovery.mark_note_saved(note);
         }
-        if machine.record.membership == Membership::Member {
-            let id = machine.record.identity.group.expect("a member knows its group");
+        let Record { membership, identity, .. } = machine.directory.note.record;
+        if membership == Membership::Member {
+            let id = identity.group.expect("a member knows its group");
             assert_eq!(*self.group.get_or_insert(id), id, "the group has two ids");
         }
-        if self.restored == Some(me)
-            && (recovery.may_campaign() || machine.record.membership.may_have_lost_data())
+        if self.restored == Some(me) && (recovery.may_campaign() || membership.may_have_lost_data())
         {
             self.restored = None;
         }
