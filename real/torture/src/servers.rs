@@ -220,8 +220,8 @@ impl ServerGroup {
         self.data_directory(server).join("fault")
     }
 
-    /// Waits until a server exits by itself, as it must when its disk fails.
-    async fn wait_for_exit(&mut self, server: usize) -> anyhow::Result<ExitStatus> {
+    /// Waits until a server exits by itself, as it must when it cannot use its disk.
+    pub async fn wait_for_exit(&mut self, server: usize) -> anyhow::Result<ExitStatus> {
         let since = Instant::now();
         let child = self.running[server].as_mut().context("the server is not running")?;
         loop {

@@ -2,7 +2,7 @@
 
 use std::{
     fs, io,
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -180,9 +180,11 @@ impl Nemesis {
             Fault::SyncFails => self.fail_disk(server, "sync").await?,
             Fault::Usurp => {
                 let leader = self.servers.leader().await.unwrap_or(server);
-                self.restart_with_lagging_follower(leader, step.lasts, || Ok(())).await?;
+                let followers = self.kill_with_lagging_follower(leader).await?;
+                self.start_beside_lagging_follower(leader, followers, step.lasts).await?;
             }
             Fault::CopiedBack | Fault::CopiedOver => self.copy_old_files_back(server, step).await?,
+            Fault::Unmounted => self.boot_without_volume(server, step.lasts).await?,
             Fault::NewDisk => {
                 self.servers.wait_until_recovered().await?;
                 self.servers.kill(server)?;
@@ -250,25 +252,41 @@ impl Nemesis {
         copy(&data, &backup)?;
         self.start(server)?;
         self.servers.wait_until_recovered().await?;
-        let restore = || {
-            if step.fault == Fault::CopiedBack {
-                fs::remove_dir_all(&data)?;
-            }
+        let followers = self.kill_with_lagging_follower(server).await?;
+        // A kill while the log is replaced leaves none with its final name, and so nothing to mix.
+        if step.fault == Fault::CopiedOver && has_log(&data)? && has_log(&backup)? {
             copy(&backup, &data)?;
-            fs::remove_dir_all(&backup)
-        };
-        self.restart_with_lagging_follower(server, step.lasts, restore).await?;
+            self.start(server)?;
+            self.servers.wait_for_exit(server).await?;
+        }
+        fs::remove_dir_all(&data)?;
+        copy(&backup, &data)?;
+        fs::remove_dir_all(&backup)?;
+        self.start_beside_lagging_follower(server, followers, step.lasts).await?;
         self.servers.wait_until_recovered().await
     }
 
-    /// Cuts off one follower so that it falls behind. Then kills `server`, calls `while_down`, and
-    /// restarts `server`, which can now reach only that follower.
-    async fn restart_with_lagging_follower(
-        &mut self,
-        server: usize,
-        lasts: Duration,
-        while_down: impl FnOnce() -> io::Result<()>,
-    ) -> anyhow::Result<()> {
+    /// Injects [`Fault::Unmounted`]. Only the lagging follower's disk knows that the directory on
+    /// the volume has been replaced.
+    async fn boot_without_volume(&mut self, server: usize, lasts: Duration) -> anyhow::Result<()> {
+        let data = self.servers.data_directory(server);
+        let volume = data.with_extension("volume");
+        self.servers.wait_until_recovered().await?;
+        self.servers.kill(server)?;
+        fs::rename(&data, &volume)?;
+        self.start(server)?;
+        self.servers.wait_until_recovered().await?;
+        let followers = self.kill_with_lagging_follower(server).await?;
+        fs::remove_dir_all(&data)?;
+        fs::rename(&volume, &data)?;
+        self.servers.kill(followers.behind)?;
+        self.start(followers.behind)?;
+        self.start_beside_lagging_follower(server, followers, lasts).await?;
+        self.servers.wait_until_recovered().await
+    }
+
+    /// Cuts off one follower so that it falls behind, and then kills `server`.
+    async fn kill_with_lagging_follower(&mut self, server: usize) -> anyhow::Result<Followers> {
         let count = self.servers.count();
         let (mut behind, mut ahead) = ((server + 1) % count, (server + 2) % count);
         if self.servers.leader().await == Some(behind) {
@@ -277,12 +295,36 @@ impl Nemesis {
         self.proxies.set_links_of_server(behind, LinkState::Cut);
         tokio::time::sleep(FOLLOWER_LAG).await;
         self.servers.kill(server)?;
-        while_down()?;
+        Ok(Followers { behind, ahead })
+    }
+
+    /// Starts `server`, which at first can reach only the follower that is behind.
+    async fn start_beside_lagging_follower(
+        &mut self,
+        server: usize,
+        followers: Followers,
+        lasts: Duration,
+    ) -> anyhow::Result<()> {
         self.proxies.set_all_links(LinkState::Open);
-        self.proxies.set_links_of_server(ahead, LinkState::Cut);
+        self.proxies.set_links_of_server(followers.ahead, LinkState::Cut);
         self.start(server)?;
         tokio::time::sleep(lasts + Duration::from_secs(1)).await;
         self.proxies.set_all_links(LinkState::Open);
         Ok(())
     }
+}
+
+/// The two peers of a server that has been killed.
+#[derive(Clone, Copy)]
+struct Followers {
+    /// The one that lacks the latest writes.
+    behind: usize,
+    ahead: usize,
+}
+
+/// Returns whether a data directory has a log under its final name.
+fn has_log(directory: &Path) -> io::Result<bool> {
+    let files = directory.read_dir()?.collect::<io::Result<Vec<_>>>()?;
+    let mut names = files.iter().map(|file| file.file_name().to_string_lossy().into_owned());
+    Ok(names.any(|name| name.starts_with("log-") && !name.ends_with(".new")))
 }

@@ -42,8 +42,12 @@ pub(crate) enum Fault {
     /// Like [`Fault::Usurp`], but any server restarts without a flag on older files, which are copied
     /// into its emptied directory.
     CopiedBack,
-    /// Like [`Fault::CopiedBack`], but the older files are copied over the present ones.
+    /// Like [`Fault::CopiedBack`], but the older files are first copied over the present ones, which
+    /// the server must refuse.
     CopiedOver,
+    /// The server boots without its volume, and recovers in an empty directory. Then, as in
+    /// [`Fault::Usurp`], it restarts with the volume. The lagging follower restarts too.
+    Unmounted,
     /// Detects a leader that counts its own unsynced entries towards a majority. First one follower
     /// is cut off and falls behind. Then the leader is killed and restarted, the first follower is
     /// reconnected, and the other follower is cut off. The old leader and the first follower now
@@ -78,7 +82,7 @@ impl fmt::Display for Step {
 /// Returns the endless schedule for a seed.
 pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
     /// Each fault, with its relative frequency.
-    const WEIGHTED_FAULTS: [(Fault, u32); 14] = [
+    const WEIGHTED_FAULTS: [(Fault, u32); 15] = [
         (Fault::Kill, 8),
         (Fault::Usurp, 6),
         (Fault::KillAll, 2),
@@ -93,6 +97,7 @@ pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = St
         (Fault::OldCopy, 2),
         (Fault::CopiedBack, 2),
         (Fault::CopiedOver, 1),
+        (Fault::Unmounted, 2),
     ];
     let mut rng = SmallRng::seed_from_u64(seed);
     std::iter::repeat_with(move || {
