@@ -5,19 +5,19 @@ use std::any::type_name;
 use serde::de::DeserializeOwned;
 
 use crate::{
-    layout::{ENUM_KIND, try_layout},
+    layout::{ALIAS_KIND, ENUM_KIND, UNKNOWN_KIND, partial_layout},
     tag,
 };
 
-/// The text that is recorded for a type whose layout cannot be described.
+/// The text that earlier releases recorded for a type that they could not describe.
 const NO_LAYOUT: &str = "no layout\n";
 
 /// Checks that `T` reads the values that were stored when the layout `recorded` was in use, and
 /// returns the layout to record now.
 ///
-/// That holds if enums have only got new variants at their ends. It is assumed if nothing was
-/// recorded, if the earlier type had no [`layout`](crate::layout), or if `same_bytes_as` contains
-/// the number that identifies the recorded layout.
+/// That holds if enums have only got new variants at their ends. It is assumed for whatever was not
+/// recorded or was [unknown](crate::has_unknown_parts), and if `same_bytes_as` contains the number
+/// that identifies the recorded layout.
 ///
 /// # Errors
 /// Returns a message with both layouts, and with the number of the recorded one.
@@ -25,7 +25,7 @@ pub fn check_layout_change<T: DeserializeOwned>(
     recorded: Option<&str>,
     same_bytes_as: &[u32],
 ) -> Result<String, String> {
-    let current = try_layout::<T>().unwrap_or_else(|_| NO_LAYOUT.to_owned());
+    let current = partial_layout::<T>();
     let Some(recorded) = recorded.filter(|recorded| *recorded != NO_LAYOUT) else {
         return Ok(current);
     };
@@ -43,7 +43,13 @@ pub fn check_layout_change<T: DeserializeOwned>(
 
 /// Compares two parts of layouts. Each is a line, followed by the lines of the parts inside it.
 fn only_adds_variants(old: &[&str], new: &[&str]) -> bool {
-    let Some(line) = old.first().filter(|line| new.first() == Some(line)) else { return false };
+    let ([line, ..], [new_line, ..]) = (old, new) else { return false };
+    if let Some(name) = line.strip_suffix(UNKNOWN_KIND).or(line.strip_suffix(ALIAS_KIND)) {
+        return new_line.starts_with(name);
+    }
+    if line != new_line {
+        return false;
+    }
     let [old, new] = [old, new].map(inner_parts);
     let count = if line.ends_with(ENUM_KIND) { old.len() } else { old.len().max(new.len()) };
     // A layout lists equal parts only once, as for an array.

@@ -116,7 +116,7 @@ mod tag;
 mod writer;
 
 pub use error::{DecodeError, EncodeError};
-pub use layout::layout;
+pub use layout::{has_unknown_parts, layout};
 pub use layout_change::check_layout_change;
 pub use readable::{VariantDigest, check_readable, check_received};
 pub use round_trip::{check_round_trip, warnings};

@@ -68,12 +68,13 @@ fn the_layout_changes_only_if_the_encoding_changes() {
 }
 
 #[test]
-#[should_panic = "it contains itself"]
-fn a_recursive_type_has_no_layout() {
+fn a_recursive_type_refers_to_itself() {
     #[derive(Deserialize)]
     #[expect(dead_code, reason = "only the type's layout is used")]
-    struct List {
-        next: Option<Box<List>>,
+    enum Tree {
+        Pair(Box<Tree>, u8),
+        Leaf,
     }
-    layout::<List>();
+    let lines = "one of\n  Pair: 2 parts\n    enclosing type 2\n    u8\n  Leaf: nothing\n";
+    assert_eq!(layout::<Tree>(), lines);
 }

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, num::NonZeroU64};
 
-use labgob::{check_layout_change, layout};
+use labgob::{check_layout_change, has_unknown_parts, layout};
 use serde::{Deserialize, de::DeserializeOwned};
 
 #[derive(Deserialize)]
@@ -76,25 +76,72 @@ fn the_number_in_the_refusal_accepts_only_that_layout() {
     assert!(check_layout_change::<Renamed>(Some(&layout::<Inserted>()), &[number]).is_err());
 }
 
+/// A type that rejects every value that is tried.
+#[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+#[serde(try_from = "String")]
+struct Email(String);
+
+impl TryFrom<String> for Email {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        if text.contains('@') { Ok(Email(text)) } else { Err("it is not an address") }
+    }
+}
+
+#[derive(Deserialize)]
+struct Fields<A, B> {
+    first: A,
+    second: B,
+}
+
 #[test]
-fn a_type_without_a_layout_accepts_its_own_record() {
+fn a_change_is_noticed_after_any_kind_of_part() {
     #[derive(Deserialize)]
     #[serde(transparent)]
     struct Tree(Vec<Tree>);
     #[derive(Deserialize)]
-    struct WithAlias {
-        #[serde(alias = "sum")]
-        amount: u64,
-    }
-    fn check<T: DeserializeOwned>() {
-        let recorded = check_layout_change::<T>(None, &[]).expect("nothing was recorded");
-        assert_eq!(check_layout_change::<T>(Some(&recorded), &[]), Ok(recorded));
+    enum WithAliases {
+        #[serde(alias = "Pay")]
+        Deposit {
+            #[serde(alias = "sum")]
+            amount: u64,
+        },
     }
     #[derive(Deserialize)]
     enum Never {}
-    check::<Recursive>();
-    check::<Tree>();
-    check::<WithAlias>();
-    check::<Option<Never>>();
-    check::<NonZeroU64>();
+    #[derive(Deserialize)]
+    #[serde(from = "u64")]
+    struct Inverse(u64);
+    impl From<u64> for Inverse {
+        fn from(number: u64) -> Self {
+            Inverse(u64::MAX / number)
+        }
+    }
+    fn check<Old: DeserializeOwned, Extended: DeserializeOwned, Changed: DeserializeOwned>() {
+        assert!(accepts::<Old, Extended>() && !accepts::<Old, Changed>(), "{}", layout::<Old>());
+    }
+    fn check_in_tuple<T: DeserializeOwned>() {
+        check::<(T, T, Original), (T, T, Appended), (T, T, Inserted)>();
+    }
+    check_in_tuple::<NonZeroU64>();
+    check_in_tuple::<Recursive>();
+    check_in_tuple::<Tree>();
+    check_in_tuple::<Inverse>();
+    check_in_tuple::<WithAliases>();
+    check_in_tuple::<Option<Never>>();
+    check_in_tuple::<Vec<Email>>();
+    check_in_tuple::<Fields<Fields<NonZeroU64, u8>, NonZeroU64>>();
+    check::<Fields<Email, Original>, Fields<Email, Appended>, Fields<Email, Inserted>>();
+    check::<BTreeMap<Email, Original>, BTreeMap<Email, Appended>, BTreeMap<Email, Inserted>>();
+}
+
+#[test]
+fn a_part_that_cannot_be_reached_leaves_the_others_checked() {
+    type Partial<T> = Fields<(Email, u64), T>;
+    let recorded = check_layout_change::<Partial<Original>>(None, &[]).expect("it is the first");
+    assert!(has_unknown_parts(&recorded), "{recorded}");
+    assert!(check_layout_change::<Partial<Appended>>(Some(&recorded), &[]).is_ok());
+    assert!(check_layout_change::<Partial<Inserted>>(Some(&recorded), &[]).is_err());
+    assert!(check_layout_change::<Fields<(String, u64), Original>>(Some(&recorded), &[]).is_ok());
 }
