@@ -98,6 +98,7 @@
 //! * `lent.rs` avoids copying payloads.
 //! * `round_trip.rs` is a check for tests.
 //! * `layout.rs` describes a type's encoding, and `layout_change.rs` compares two descriptions.
+//! * `watch.rs` reports which types a function encodes and decodes. The labs do not compile it.
 //! * `fields.rs` walks any value by the names of its fields.
 
 mod deserializer;
@@ -113,6 +114,8 @@ mod round_trip;
 mod serializer;
 mod stream;
 mod tag;
+#[cfg(feature = "watch")]
+pub mod watch;
 mod writer;
 
 pub use error::{DecodeError, EncodeError};

@@ -92,10 +92,14 @@ impl<'a> Decoder<'a> {
     /// The same as for [`Decoder::get`].
     #[inline]
     pub fn get_tagged<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T, DecodeError> {
+        #[cfg(feature = "watch")]
+        let (requested, tag) = (tag, crate::watch::accepted_tag(tag, &self.bytes[self.offset..]));
         let body = self.check_and_skip_tag(tag, type_name::<T>())?;
         let mut reader = Reader::new(body);
         match T::deserialize(&mut reader) {
             Ok(value) => {
+                #[cfg(feature = "watch")]
+                crate::watch::note_decoded::<T>(requested, tag);
                 self.offset = self.bytes.len() - reader.remaining_bytes();
                 self.type_name_last = type_name::<T>();
                 Ok(value)

@@ -72,12 +72,24 @@ pub(crate) fn with_scratch_buffer<T>(work: impl FnOnce(&mut Vec<u8>) -> T) -> T 
 /// For example, `Tag::new("raft::ready::Head")` reads what [`encode`](crate::encode) produced for a
 /// `raft::ready::Head`.
 #[derive(Clone, Copy, Debug)]
-pub struct Tag(&'static str);
+pub struct Tag(NameOrHash);
+
+#[derive(Clone, Copy, Debug)]
+enum NameOrHash {
+    Name(&'static str),
+    Hash(u32),
+}
 
 impl Tag {
     /// Creates a tag with a fixed name.
     pub const fn new(name: &'static str) -> Self {
-        Self(name)
+        Self(NameOrHash::Name(name))
+    }
+
+    /// Creates a tag from the number that an error message shows. Use it for stored data whose
+    /// type has been renamed, because the data contains only the hash of the old name.
+    pub const fn from_hash(hash: u32) -> Self {
+        Self(NameOrHash::Hash(hash))
     }
 
     /// Returns the default tag of `T`, which [`encode`](crate::encode) and
@@ -88,13 +100,16 @@ impl Tag {
     /// `(u64, &Vec<T>)` instead.
     #[inline]
     pub fn of<T: ?Sized>() -> Self {
-        Self(type_name::<T>())
+        Self::new(type_name::<T>())
     }
 
     /// Returns the bytes that precede each value with this tag. They are a hash of the name.
     #[inline]
     pub fn bytes(self) -> [u8; TAG_BYTES] {
-        cached_tag_of_name(self.0).to_le_bytes()
+        match self.0 {
+            NameOrHash::Name(name) => cached_tag_of_name(name).to_le_bytes(),
+            NameOrHash::Hash(hash) => hash.to_le_bytes(),
+        }
     }
 
     /// Overwrites the tag of an encoded value with `self`. Use it for a value from another program,

@@ -19,6 +19,8 @@ pub(crate) fn append_tagged_value<T: Serialize + ?Sized>(
     out: &mut Vec<u8>,
     bytes_max: usize,
 ) -> Result<(), EncodeError> {
+    #[cfg(feature = "watch")]
+    crate::watch::note_encoded(tag);
     let start = out.len();
     let mut writer = LimitedVecWriter { len_max: start.saturating_add(bytes_max), out };
     let result = write(&tag.bytes(), value, &mut writer);
