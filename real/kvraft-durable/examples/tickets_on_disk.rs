@@ -1,5 +1,6 @@
 //! The ticket service of `kvraft/examples/tickets.rs` on disks and TCP. Each run continues where the
-//! previous one stopped. In `real`, run `cargo run --example tickets_on_disk -- FOLDER`.
+//! previous one stopped. In `real`, run `cargo run --example tickets_on_disk -- FOLDER init` the
+//! first time, and leave out `init` after that.
 
 use std::{env, error::Error, path::PathBuf};
 
@@ -48,14 +49,21 @@ impl DurableMachine for TicketCounter {}
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let folder = PathBuf::from(env::args_os().nth(1).ok_or("usage: tickets_on_disk FOLDER")?);
+    let mut arguments = env::args_os().skip(1);
+    let folder = PathBuf::from(arguments.next().ok_or("usage: tickets_on_disk FOLDER [init]")?);
+    let is_new_group = arguments.next().is_some_and(|argument| argument == "init");
     let party = Party::new("example", "tickets")?;
     // In production, each of these servers runs on its own machine.
     let mut servers = Vec::new();
     for me in 0..ADDRESSES.len() {
         let (directory, owner) = (folder.join(me.to_string()), format!("tickets, server {me}"));
         let config = ServerConfig::new(party.clone(), &ADDRESSES, me, directory, owner);
-        servers.push(DurableServer::<TicketCounter>::open(config, LOG_BYTES_MAX).await?.1);
+        let (_, server) = DurableServer::<TicketCounter>::open(config, LOG_BYTES_MAX).await?;
+        // Empty directories may be volumes that are not mounted, so only the operator can know this.
+        if is_new_group {
+            server.raft().allow_founding();
+        }
+        servers.push(server);
     }
     let mut clerk = Clerk::<TicketCounter>::new(&ADDRESSES.map(|address| party.end(address)));
     for _ in 0..3 {

@@ -28,7 +28,8 @@ impl<S: DurableMachine> Clone for DurableServer<S> {
 impl<S: DurableMachine + Default> DurableServer<S> {
     /// Checks and opens the data directory, restores the state machine from it, and serves clerks
     /// and peers over TCP. The log is replaced by a snapshot before it reaches `log_bytes_max`.
-    /// The program should exit when [`RunningServer::failure`] returns.
+    /// A new group waits for [`DurableRaft::allow_founding`]. The program should exit when
+    /// [`RunningServer::failure`] returns.
     ///
     /// # Errors
     /// Fails if the directory belongs to another group or cannot be opened, or if the address
@@ -47,6 +48,7 @@ impl<S: DurableMachine + Default> DurableServer<S> {
         let (peers, me, persister) = prepared.raft_arguments();
         let server = Self::on_storage(peers, me, persister, Some(log_bytes_max));
         let running = prepared.serve(server.raft(), server.services());
+        running.warn_of_long_waits();
         Ok((server, running))
     }
 

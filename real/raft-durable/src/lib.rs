@@ -64,7 +64,7 @@ use raft::{ApplySender, Index, Persister, Raft, RaftEnd, ServerId, Status, Term,
 
 pub use self::{
     rejoin::{GroupReport, Mismatch},
-    serving::{Failure, OpenError, PreparedServer, RunningServer, ServerConfig},
+    serving::{Failure, OpenError, PreparedServer, RunningServer, ServerConfig, warn},
 };
 
 /// A Raft server whose storage may be a disk. Clones are handles to the same server.

@@ -1,16 +1,25 @@
 //! Starts a server on a data directory and a TCP port, with every step that keeps a lost or wrong
 //! disk from costing acknowledged entries.
 
-use std::{io, net::SocketAddr, path::PathBuf};
+use std::{
+    io::{self, Write},
+    net::SocketAddr,
+    path::PathBuf,
+    time::Duration,
+};
 
 use labrpc::{
     End, Server,
     tcp::{Listener, Party},
 };
 use raft::{ApplySender, Persister, RaftEnd, ServerId};
+use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::{DurableRaft, Mismatch};
+
+/// How long a server may wait for its group before it warns.
+const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// Where a server listens, who its peers are, and where it stores its state.
 pub struct ServerConfig {
@@ -32,8 +41,8 @@ pub struct ServerConfig {
     pub is_restored: bool,
     /// Whether to continue if most servers have lost data, as with `kvserver --accept-loss`.
     pub accepts_loss: bool,
-    /// Whether servers on empty directories wait for [`DurableRaft::allow_founding`]. Otherwise they
-    /// found a new group.
+    /// Whether servers on empty directories wait for [`DurableRaft::allow_founding`], which is the
+    /// default. Otherwise they found a new group, even if their volumes are just not mounted.
     pub awaits_init: bool,
 }
 
@@ -94,7 +103,7 @@ impl ServerConfig {
             store_bytes_max: None,
             is_restored: false,
             accepts_loss: false,
-            awaits_init: false,
+            awaits_init: true,
         }
     }
 
@@ -179,6 +188,24 @@ impl RunningServer {
         self.address
     }
 
+    /// Starts a task that [warns](warn) if the server waits for its group for several seconds.
+    pub fn warn_of_long_waits(&self) {
+        let raft = self.raft.clone();
+        tokio::spawn(async move {
+            let advice = || advice_for_role(raft.status()?.role);
+            let (mut previous, mut reported) = (advice(), None);
+            while timeout(SILENT_WAIT_MAX, raft.stopped()).await.is_err() {
+                let current = advice();
+                if let Some(text) = current.filter(|_| current == previous && current != reported) {
+                    let text = format!("server {} {text}", raft.server_id());
+                    raft.persister().run_blocking(move || warn(&text)).await;
+                    reported = current;
+                }
+                previous = current;
+            }
+        });
+    }
+
     /// Waits until the server must exit, which may never happen.
     ///
     /// # Cancel safety
@@ -219,10 +246,37 @@ impl Drop for RunningServer {
     }
 }
 
+/// Explains why a server with this [role](DurableRaft::status) does not take part in its group.
+fn advice_for_role(role: &str) -> Option<&'static str> {
+    match role {
+        "waiting" => Some(
+            "waits for its group. Start all servers on their original data directories. If the \
+             group is new, call `allow_founding` on each server, at this start only",
+        ),
+        "lost" => Some(
+            "will not vote, because most servers of its group have lost data. If you have no \
+             better copy of a directory, restart all servers with `ServerConfig::accepts_loss`. \
+             Acknowledged writes may then be gone",
+        ),
+        _ => None,
+    }
+}
+
+/// Logs a warning with `tracing`, or prints it to standard error if no subscriber would receive it.
+pub fn warn(text: &str) {
+    if tracing::enabled!(tracing::Level::WARN) {
+        tracing::warn!("{text}");
+    } else {
+        // A closed standard error must not stop the server.
+        writeln!(io::stderr(), "warning: {text}").ok();
+    }
+}
+
 impl DurableRaft {
     /// Checks and opens the data directory, starts Raft on it, and serves the peers over TCP,
-    /// together with the RPCs that `services` returns. The program should exit when
-    /// [`RunningServer::failure`] returns.
+    /// together with the RPCs that `services` returns. A new group waits for
+    /// [`DurableRaft::allow_founding`]. The program should exit when [`RunningServer::failure`]
+    /// returns.
     ///
     /// # Errors
     /// See [`OpenError`].
@@ -237,6 +291,8 @@ impl DurableRaft {
         let prepared = config.prepare().await?;
         let (peers, me, persister) = prepared.raft_arguments();
         let raft = DurableRaft::on_storage(peers, me, persister, apply);
-        Ok(prepared.serve(&raft, services(&raft)))
+        let running = prepared.serve(&raft, services(&raft));
+        running.warn_of_long_waits();
+        Ok(running)
     }
 }

@@ -1,10 +1,13 @@
 //! Faults that need sockets or a disk. The servers are set up as `docs/src/own-program.md` says.
 
 use std::{
+    env,
     future::{poll_fn, ready},
+    io::{BufRead, BufReader},
     panic::AssertUnwindSafe,
     path::Path,
     pin::pin,
+    process::{Command, Stdio},
 };
 
 use futures::{FutureExt, future::join_all};
@@ -104,6 +107,7 @@ fn an_unreadable_output_makes_only_the_clerk_panic() {
         let start =
             async || open::<Counter<T>>(folder.path(), &addresses, 0).await.expect("it opens");
         let (server, running) = start().await;
+        running.raft().allow_founding();
         let mut clerk = Clerk::<Counter<T>>::new(&ends(&addresses));
         let call = AssertUnwindSafe(clerk.submit(Named(true)));
         assert!(call.catch_unwind().await.is_err(), "the call has returned");
@@ -140,6 +144,7 @@ fn an_unreadable_output_makes_only_the_clerk_panic() {
 async fn start_group(folder: &Path, addresses: &[String]) -> Vec<RunningServer> {
     let start = async |me| open::<Kv>(folder, addresses, me).await.expect("it opens").1;
     let servers = join_all((0..SERVERS).map(start)).await;
+    servers.iter().for_each(|server| server.raft().allow_founding());
     KvClerk::new(&ends(addresses)).put("k", "v").await;
     servers
 }
@@ -165,6 +170,35 @@ fn a_server_restarts_in_the_same_process() {
         servers[0].raft().kill();
         assert!(matches!(servers[0].failure().await, Failure::Stopped));
     });
+}
+
+/// The scenario runs in a child process, whose standard error shows what a user's program prints.
+#[test]
+fn servers_on_empty_directories_wait_and_say_why() {
+    const FOLDER: &str = "FOLDER_OF_WAITING_SERVERS";
+    if let Some(folder) = env::var_os(FOLDER) {
+        return run(async {
+            let addresses = addresses(SERVERS);
+            let start =
+                async |me| open::<Kv>(folder.as_ref(), &addresses, me).await.expect("it opens");
+            let _servers = join_all((0..SERVERS).map(start)).await;
+            let put = within_ms(60_000, KvClerk::new(&ends(&addresses)).put("k", "v")).await;
+            assert!(put.is_none(), "the servers have founded a group");
+        });
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut child = Command::new(env::current_exe().expect("the test has a path"))
+        .args(["servers_on_empty_directories_wait_and_say_why", "--nocapture"])
+        .env(FOLDER, folder.path())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("the test can be started");
+    let stderr = BufReader::new(child.stderr.take().expect("it is piped"));
+    let lines: Vec<_> = stderr.lines().map_while(Result::ok).take(SERVERS).collect();
+    child.kill().and_then(|()| child.wait()).expect("the child can be stopped");
+    let explanations = lines.iter().filter(|line| line.contains("call `allow_founding`"));
+    assert_eq!(explanations.count(), SERVERS, "{lines:?}");
 }
 
 #[test]
@@ -194,6 +228,7 @@ fn closing_a_server_ends_even_if_its_disk_fails() {
         let (apply, _applied) = apply_channel();
         let running = DurableRaft::open(config, apply, |_| labrpc::Server::new()).await;
         let running = running.expect("it opens");
+        running.raft().allow_founding();
         running.raft().founded().await;
         running.raft().persister().flushed().await;
         std::fs::rename(folder.path().join("0"), folder.path().join("gone")).expect("it exists");
