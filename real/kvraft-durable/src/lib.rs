@@ -6,6 +6,7 @@
 //! | `server` | combines a [`DurableRsm`], the session table and the RPC for clerks |
 //! | `machine` | what a state machine can tell a server in addition to the lab's trait |
 //! | `rsm` | submits commands and reads, applies entries, and takes snapshots |
+//! | `stored_types` | refuses data that a changed or renamed type would misread |
 //! | `pending` | lets a retry wait for the log entry of its first attempt |
 //! | `limit`, `replies` | keep the data and the stored replies within the size limit |
 
@@ -17,6 +18,7 @@ mod pending;
 mod replies;
 mod rsm;
 mod server;
+mod stored_types;
 #[cfg(test)]
 mod tests;
 

@@ -1,8 +1,10 @@
 //! What a state machine can tell a server on a disk, in addition to the lab's trait.
 
+use std::any::type_name;
+
 use kvraft::{
     StateMachine,
-    session::{ClientId, ExactlyOnce, Request, Seen, Serial},
+    session::{ClientId, ExactlyOnce, Request, Seen, Serial, Sessions},
 };
 
 use crate::{Growth, replies::SHORT_REPLY_BYTES_MAX};
@@ -15,11 +17,11 @@ pub type Call = (ClientId, Serial);
 
 /// A state machine that can run on a disk. Every item is optional, so an empty `impl` is enough.
 ///
-/// A server refuses to start if the type of the commands has changed other than by new variants at
-/// the end of an enum, provided that the type has a [layout](labgob::layout).
+/// A server refuses to start if the [layout](labgob::layout) of its command, its output or a value
+/// in its snapshot has changed other than by new variants at the end of an enum.
 pub trait DurableMachine: StateMachine<Output: Sync> + Sized {
-    /// The numbers of earlier layouts of [`StateMachine::Command`] whose bytes mean the same today,
-    /// for example because only a field was renamed. A server that refuses its log prints the number.
+    /// The numbers of earlier layouts whose bytes mean the same today, for example because only a
+    /// field was renamed. A server that refuses its data prints the number.
     const SAME_BYTES_AS: &[u32] = &[];
     /// Whether tests freeze the stored types, so that a server need not check them.
     const HAS_FROZEN_FORMAT: bool = false;
@@ -63,6 +65,11 @@ pub trait DurableMachine: StateMachine<Output: Sync> + Sized {
     }
 
     // --- Only a state machine that contains session tables implements the following methods. ---
+
+    /// Returns the name of the type that has the tag [`StateMachine::SESSIONS`] in a snapshot.
+    fn sessions_type() -> Option<&'static str> {
+        None
+    }
 
     /// Returns an upper bound for the size of the sessions in a snapshot, without long replies.
     fn session_bytes(&self) -> usize {
@@ -110,6 +117,10 @@ impl<S: DurableMachine> DurableMachine for ExactlyOnce<S> {
 
     fn refusal(Request { client, serial, command }: Self::Command) -> Option<Self::Command> {
         Some(Request { client, serial, command: S::refusal(command)? })
+    }
+
+    fn sessions_type() -> Option<&'static str> {
+        Some(type_name::<Sessions<S::Output>>())
     }
 
     fn session_bytes(&self) -> usize {

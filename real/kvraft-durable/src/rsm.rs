@@ -20,9 +20,9 @@ use futures::FutureExt;
 use kvraft::{
     NotLeader, Rsm, StateMachine,
     rsm::StartedCommand,
-    type_checks::{WriteSnapshot, restore_on_trial, restore_or_panic},
+    type_checks::{WriteSnapshot, restore_or_panic},
 };
-use labgob::{DecodeError, Decoder, Tag, VariantDigest};
+use labgob::{DecodeError, Decoder, Tag};
 use raft::{ApplyMsg, ApplyReceiver, Index, Persister, RaftEnd, ServerId, apply_channel};
 use raft_durable::DurableRaft;
 use redis_front_end::block_if_large;
@@ -36,6 +36,7 @@ use crate::{
     limit::StoreLimit,
     pending::{FirstAttempt, PendingCalls},
     replies::ReplySweeper,
+    stored_types::StoredTypes,
 };
 
 /// The range for the fraction of the log's size limit at which a snapshot is due. The fraction is
@@ -60,6 +61,7 @@ pub(crate) struct Shared<S: DurableMachine> {
     raft: DurableRaft,
     pending_calls: Mutex<PendingCalls<S::Output>>,
     pub(crate) limit: StoreLimit,
+    stored_types: Option<Arc<StoredTypes>>,
     /// The index of the last applied entry, for reads that bypass the log.
     pub(crate) applied_index: watch::Sender<Index>,
 }
@@ -68,9 +70,9 @@ impl<S: DurableMachine> DurableRsm<S> {
     /// Like [`Rsm::make`], for any storage. The caller must serve [`DurableRaft::add_services`].
     ///
     /// # Panics
-    /// Panics if the snapshot cannot be decoded. On a disk, also panics if the type of the commands
-    /// has changed so that the log could be misread. There, the first snapshot is restored on trial
-    /// before it replaces the log.
+    /// Panics if the snapshot cannot be decoded. On a disk, also panics if a stored type has
+    /// changed or was renamed. There, the first snapshot is restored on trial before it replaces
+    /// the log.
     pub fn on_storage(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -90,11 +92,7 @@ impl<S: DurableMachine> DurableRsm<S> {
         mut machine: S,
         write: WriteSnapshot<S>,
     ) -> Self {
-        let is_trial_due = !S::HAS_FROZEN_FORMAT && check_command_layout::<S>(&persister);
-        let snapshot = persister.read_snapshot();
-        if !snapshot.is_empty() {
-            restore_or_panic(&mut machine, &snapshot);
-        }
+        let stored_types = StoredTypes::open(&persister, &mut machine).map(Arc::new);
         let machine = Measured { machine, persister: persister.clone() };
         machine.report_size();
         if S::ENFORCES_LIMIT {
@@ -103,7 +101,7 @@ impl<S: DurableMachine> DurableRsm<S> {
         let log_bytes_max = log_bytes_max.map(|max| max.min(persister.bytes_max().unwrap_or(max)));
         let snapshots = Snapshots {
             write,
-            is_trial_due,
+            stored_types: stored_types.clone(),
             log_bytes_max,
             threshold: rand::random_range(SNAPSHOT_THRESHOLD_RANGE),
             applied_bytes: 0,
@@ -114,6 +112,7 @@ impl<S: DurableMachine> DurableRsm<S> {
             raft: DurableRaft::on_storage(peers, me, persister.clone(), sender),
             pending_calls: Mutex::new(PendingCalls::new()),
             limit: StoreLimit::new(persister),
+            stored_types,
             applied_index: watch::Sender::default(),
         });
         let lab = Rsm::with_applier(shared.raft.lab().clone(), machine, |lab| {
@@ -274,12 +273,18 @@ impl<S: DurableMachine> DurableRsm<S> {
     /// entries that it covers, because this server has lost any leadership.
     pub(crate) fn install_snapshot_from_leader(&self, snapshot: &[u8]) {
         let mut copy = self.inspect(S::copy);
-        copy.iter_mut().for_each(|copy| restore_or_panic(copy, snapshot));
+        let restore = |machine: &mut S| match &self.shared.stored_types {
+            Some(types) => {
+                types.record_types_decoded_by::<S>(|| restore_or_panic(machine, snapshot))
+            }
+            None => restore_or_panic(machine, snapshot),
+        };
+        copy.iter_mut().for_each(restore);
         self.lab.inspect_mut(|measured| {
             match &mut copy {
                 // Freeing a large state takes a while, so do it after the lock has been released.
                 Some(copy) => mem::swap(&mut measured.machine, copy),
-                None => restore_or_panic(&mut measured.machine, snapshot),
+                None => restore(&mut measured.machine),
             }
             measured.report_size();
         });
@@ -289,8 +294,7 @@ impl<S: DurableMachine> DurableRsm<S> {
 /// Decides when the next snapshot is due, and how it is encoded.
 struct Snapshots<S> {
     write: WriteSnapshot<S>,
-    /// Whether the next snapshot is restored on trial. That applies to the first one on a disk.
-    is_trial_due: bool,
+    stored_types: Option<Arc<StoredTypes>>,
     log_bytes_max: Option<usize>,
     /// The fraction of `log_bytes_max` at which the next snapshot is due.
     threshold: f64,
@@ -315,16 +319,13 @@ impl<S: DurableMachine> Snapshots<S> {
     }
 
     /// Returns the function that encodes the next snapshot.
-    fn next_encoder(&mut self) -> impl FnOnce(&mut S) -> Bytes + use<S> {
-        let (write, is_trial) = (self.write, mem::take(&mut self.is_trial_due));
+    fn next_encoder(&self) -> impl FnOnce(&mut S) -> Bytes + use<S> {
+        let (write, stored_types) = (self.write, self.stored_types.clone());
         move |machine| {
             let mut out = Vec::with_capacity(machine.bytes().unwrap_or_default());
-            write(machine, &mut out);
-            if is_trial {
-                out.clear();
-                let ((), written) =
-                    VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut out));
-                restore_on_trial(machine, &out, written);
+            match stored_types {
+                Some(types) => types.write_snapshot(write, machine, &mut out),
+                None => write(machine, &mut out),
             }
             out.into()
         }
@@ -385,18 +386,4 @@ impl<S: DurableMachine> StateMachine for Measured<S> {
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
         self.machine.restore(from)
     }
-}
-
-/// Panics if the storage's directory has commands that the service could misread. Returns whether
-/// there is a directory.
-fn check_command_layout<S: DurableMachine>(persister: &Persister) -> bool {
-    let checked = persister.update_command_layout(|recorded| {
-        labgob::check_layout_change::<S::Command>(recorded, S::SAME_BYTES_AS).map_err(|change| {
-            format!(
-                "{change}Undo the change, and add new variants only at the end. If the bytes mean \
-                 the same, add the layout's number to `DurableMachine::SAME_BYTES_AS`"
-            )
-        })
-    });
-    checked.unwrap_or_else(|error| panic!("this service refuses its log in {error}"))
 }

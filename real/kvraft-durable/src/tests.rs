@@ -257,6 +257,18 @@ async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
     server.kill();
 }
 
+/// A follower may never take a snapshot of its own, but must still notice a later change of type.
+#[tokio::test]
+async fn the_types_in_a_snapshot_from_the_leader_are_recorded() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let persister = Persister::open(folder.path(), "me").expect("a new folder");
+    let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
+    let server = start_leader(&persister, counter).await;
+    server.install_snapshot_from_leader(&labgob::encode(&7_u64).expect("it can be encoded"));
+    assert_eq!(persister.recorded_layout("snapshot"), Ok(Some("0xa373c3b8\nu64\n\n".into())));
+    server.kill();
+}
+
 /// Starts a server on disk, with one append that has been started but not applied.
 async fn server_with_pending_append(folder: &TempDir) -> (Persister, DurableRsm<ExactlyOnce<Kv>>) {
     let persister = Persister::open(folder.path(), "me").expect("a new folder");

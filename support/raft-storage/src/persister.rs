@@ -279,25 +279,6 @@ impl Persister {
         self.bytes_max.is_none()
     }
 
-    /// Passes `update` the layout that a service has recorded for the commands in this storage's
-    /// directory, and records the layout that it returns. Returns whether there is a directory.
-    ///
-    /// # Errors
-    /// Returns the error of `update` or of the disk, after the name of the directory.
-    #[cfg_attr(not(feature = "disk"), expect(unused_variables))]
-    pub fn update_command_layout(
-        &self,
-        update: impl FnOnce(Option<&str>) -> Result<String, String>,
-    ) -> Result<bool, String> {
-        #[cfg(feature = "disk")]
-        if let Some(directory) = self.disk.as_ref().and_then(|disk| disk.directory.as_ref()) {
-            disk::update_command_layout(directory, update)
-                .map_err(|error| format!("{}: {error}", directory.display()))?;
-            return Ok(true);
-        }
-        Ok(false)
-    }
-
     /// Saves the Raft state as one byte string, and leaves the snapshot as it is.
     pub fn save_raft_state(&self, state: &[u8]) {
         self.save(Change { head: Bytes::copy_from_slice(state), ..Change::default() });

@@ -1,7 +1,7 @@
-//! A user's service on a disk must refuse a log that it would misread, and must not replace its log
+//! A user's service on a disk must refuse data that it would misread, and must not replace its log
 //! with a snapshot that it cannot read.
 
-use std::{any::type_name, marker::PhantomData, path::Path};
+use std::{any::type_name, marker::PhantomData, num::NonZeroU64, path::Path};
 
 use kvraft::StateMachine;
 use kvraft_durable::{DurableMachine, DurableRsm};
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     clusters::{panics_during, sleep_ms},
     over_tcp::run,
-    unreadable_types::{Data, Holder, Nested, Shifted, Unreadable},
+    unreadable_types::{Data, Holder, Named, Nested, Shifted, Unreadable},
 };
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -87,22 +87,38 @@ async fn start<S: DurableMachine>(
 /// Starts the service on `folder`, and submits a command. Returns how many commands the service has
 /// then applied, or the message of its panic.
 fn submit<C: Data, const SAME: u32>(folder: &Path, command: C) -> Result<u64, String> {
-    let mut count = None;
+    submit_to(folder, None, Bank::<C, SAME>(0, PhantomData), vec![command])
+}
+
+/// Starts `machine` on `folder`, and submits the commands. With a `limit`, waits for a snapshot
+/// after each command. Returns the last output, or the message of the service's panic.
+fn submit_to<S: DurableMachine>(
+    folder: &Path,
+    limit: Option<usize>,
+    machine: S,
+    commands: Vec<S::Command>,
+) -> Result<S::Output, String> {
+    let mut output = None;
     let mut panics = panics_during(|| {
         run(async {
             let persister = Persister::open(folder, "test").expect("the directory is free");
             let disk = persister.clone();
             let server = tokio::spawn(async move {
-                let rsm = start(&disk, None, Bank::<C, SAME>(0, PhantomData)).await;
-                let count = rsm.submit(command).await;
+                let (rsm, mut output) = (start(&disk, limit, machine).await, None);
+                for command in commands {
+                    output = rsm.submit(command).await.ok();
+                    while limit.is_some() && !disk.raft_state().records.is_empty() {
+                        sleep_ms(10).await;
+                    }
+                }
                 rsm.kill();
-                count.expect("it is the only server")
+                output.expect("it is the only server")
             });
-            count = server.await.ok();
+            output = server.await.ok();
             persister.close().await;
         });
     });
-    count.ok_or_else(|| panics.remove(0))
+    output.ok_or_else(|| panics.remove(0))
 }
 
 #[test]
@@ -124,11 +140,111 @@ fn a_service_starts_only_if_its_commands_keep_their_meaning() {
 }
 
 #[test]
-fn a_service_with_a_recursive_command_starts_again() {
+fn commands_that_are_recursive_or_reject_zero_are_checked_too() {
     let folder = tempfile::tempdir().expect("a folder");
+    let (folder, one, nested) = (folder.path(), NonZeroU64::MIN, || Nested::with_depth(2));
     for count in 1..=2 {
-        assert_eq!(submit::<_, 0>(folder.path(), Nested::with_depth(2)), Ok(count));
+        assert_eq!(submit::<_, 0>(folder, (one, nested(), Original::Deposit(1))), Ok(count));
     }
+    let refusal = submit::<_, 0>(folder, (one, nested(), Inserted::Open(1)));
+    assert!(refusal.is_err_and(|refusal| refusal.contains("has changed")));
+}
+
+/// Keeps the amounts that it is given, and returns their sum as an `Output`. Its snapshot has one
+/// `Stored` for each amount except zero. `restore` decodes a `Legacy` unless the snapshot begins
+/// with a version. All tags are fixed, as if the types had been edited in place.
+struct Amounts<Stored, Output = u64, Legacy = Stored>(
+    Vec<u8>,
+    PhantomData<(Stored, Output, Legacy)>,
+);
+
+const AMOUNT_TAG: Tag = Tag::new("amount");
+
+impl<S: Amount, O: Amount, L: Amount> Amounts<S, O, L> {
+    /// Adds the amounts, with a snapshot after each.
+    fn add(folder: &Path, amounts: &[u8]) -> Result<u8, String> {
+        submit_to(folder, Some(1), Self(Vec::new(), PhantomData), amounts.into()).map(O::get)
+    }
+}
+
+impl<S: Amount, O: Amount, L: Amount> StateMachine for Amounts<S, O, L> {
+    type Command = u8;
+    type Output = O;
+
+    fn apply(&mut self, amount: u8) -> O {
+        self.0.extend((amount > 0).then_some(amount));
+        O::from(self.0.iter().sum())
+    }
+
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        let has_version = type_name::<S>() != type_name::<L>();
+        labgob::encode_into(&has_version.then_some(2_u8), out).expect("it can be encoded");
+        for amount in &self.0 {
+            AMOUNT_TAG.encode_into(&S::from(*amount), out).expect("it can be encoded");
+        }
+    }
+
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        let version: Option<u8> = from.get()?;
+        self.0.clear();
+        while !from.is_empty() {
+            self.0.push(match version {
+                Some(_) => from.get_tagged::<S>(AMOUNT_TAG)?.get(),
+                None => from.get_tagged::<L>(AMOUNT_TAG)?.get(),
+            });
+        }
+        Ok(())
+    }
+}
+
+impl<S: Amount, O: Amount, L: Amount> DurableMachine for Amounts<S, O, L> {}
+
+trait Amount: Data + From<u8> + TryInto<u8> {
+    fn get(self) -> u8 {
+        self.try_into().ok().expect("the amounts are small")
+    }
+}
+
+/// An `i64` reads the bytes of an even `u64` as half of its value.
+impl Amount for i64 {}
+impl Amount for u64 {}
+
+#[test]
+fn a_changed_output_or_snapshot_is_refused_unless_restore_reads_the_old_type() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    // The first snapshot contains no amount yet.
+    assert_eq!(Amounts::<u64>::add(folder, &[0, 10]), Ok(10));
+    for changed in [Amounts::<i64>::add(folder, &[2]), Amounts::<u64, i64>::add(folder, &[2])] {
+        let refusal = changed.expect_err("a type has changed");
+        assert!(refusal.contains("i64 has changed"), "{refusal}");
+    }
+    assert_eq!(Amounts::<u64>::add(folder, &[2]), Ok(12), "a refusal changes nothing");
+    for sum in [14, 16] {
+        assert_eq!(Amounts::<i64, u64, u64>::add(folder, &[2]), Ok(sum));
+    }
+}
+
+#[test]
+fn a_renamed_command_is_refused_even_if_the_log_is_empty() {
+    /// A service whose entries have the default tag.
+    struct Untagged<C>(PhantomData<C>);
+    impl<C: Data> StateMachine for Untagged<C> {
+        type Command = C;
+        type Output = ();
+        fn apply(&mut self, _: C) {}
+        fn snapshot(&self, out: &mut Vec<u8>) {
+            labgob::encode_into(&(), out).expect("it can be encoded");
+        }
+        fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+            from.get()
+        }
+    }
+    impl<C: Data> DurableMachine for Untagged<C> {}
+    let folder = tempfile::tempdir().expect("a folder");
+    assert_eq!(submit_to(folder.path(), Some(1), Untagged(PhantomData), vec![true]), Ok(()));
+    let renamed = submit_to(folder.path(), Some(1), Untagged(PhantomData), vec![Named(true)]);
+    assert!(renamed.is_err_and(|refusal| refusal.contains("const ENTRY")));
 }
 
 /// `DurableRsm::on_storage` has no second state machine in which it could try a snapshot.

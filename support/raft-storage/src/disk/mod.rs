@@ -8,13 +8,12 @@
 //! | `frame` | the binary format of a log file |
 //! | `note` | a small extra file in which Raft records its group |
 //! | `origin` | notices that the files are copies |
-//! | `command_layout` | a file in which a service records the layout of its commands |
+//! | `layouts` | the files in which a service records the layouts of its types |
 //! | `sliced` | writes a snapshot in slices, so that other saves can continue |
 //! | `files` | the file operations that storage needs, as traits |
 //! | `forgetful`, `simulated` | test disks that lose unsynced writes in a power failure |
 //! | `gated` | a test disk whose syncs block |
 
-mod command_layout;
 mod files;
 #[cfg(any(feature = "faults", test))]
 mod forgetful;
@@ -23,6 +22,7 @@ mod frame;
 #[cfg_attr(not(feature = "faults"), expect(unreachable_pub, reason = "only unit tests use it"))]
 pub mod gated;
 mod journal;
+mod layouts;
 mod note;
 mod open;
 mod origin;
@@ -35,7 +35,6 @@ mod writer;
 
 use crate::persister::{Change, Persister, RaftState, StoredData};
 
-pub(crate) use command_layout::update_command_layout;
 pub use frame::FORMAT;
 pub(crate) use note::NoteAndRecoverySettings;
 pub use open::{OpenError, Reason};
