@@ -275,7 +275,7 @@ impl<S: DurableMachine> DurableRsm<S> {
         let mut copy = self.inspect(S::copy);
         let restore = |machine: &mut S| match &self.shared.stored_types {
             Some(types) => {
-                types.record_types_decoded_by::<S>(|| restore_or_panic(machine, snapshot))
+                types.record_types_decoded_by::<S>(|| restore_or_panic(machine, snapshot));
             }
             None => restore_or_panic(machine, snapshot),
         };

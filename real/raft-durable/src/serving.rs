@@ -188,7 +188,7 @@ impl RunningServer {
         self.address
     }
 
-    /// Starts a task that [warns](warn) if the server waits for its group for several seconds.
+    /// Starts a task that [warns](warn()) if the server waits for its group for several seconds.
     pub fn warn_of_long_waits(&self) {
         let raft = self.raft.clone();
         tokio::spawn(async move {

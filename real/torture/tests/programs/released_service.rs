@@ -92,7 +92,7 @@ impl StateMachine for Ledger {
     fn apply(&mut self, order: Order) -> Receipt {
         match order {
             Order::Deposit { account, cents } => {
-                *self.balances.entry(account).or_default() += cents
+                *self.balances.entry(account).or_default() += cents;
             }
             Order::Batch(orders) => orders.into_iter().for_each(|order| _ = self.apply(order)),
         }
