@@ -5,7 +5,7 @@
 #     grade-all /submissions --out /grades --cache /cache --lab 2 --jobs 1
 # The sandbox needs a host with Landlock and Linux 5.19 or later. On another host, `grade-all`
 # refuses to grade. If you trust the code, add --allow-missing-sandbox.
-# Add 2 GB for each additional job. If the compiler runs out of memory, the student loses points.
+# Add 2 GB for each additional job. If the compiler runs out of memory, you must grade again.
 FROM rust:1.95.0-bookworm
 WORKDIR /labs
 COPY . .

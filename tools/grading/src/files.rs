@@ -88,7 +88,8 @@ pub(crate) fn version_hash(
     hash(lines.collect::<String>())[..12].to_owned()
 }
 
-fn hash(bytes: impl AsRef<[u8]>) -> String {
+/// Returns the SHA-256 hash of `bytes` in hexadecimal.
+pub(crate) fn hash(bytes: impl AsRef<[u8]>) -> String {
     hex(&Sha256::digest(bytes))
 }
 

@@ -3,7 +3,7 @@
 
 use itertools::Itertools;
 
-use crate::text::{format_days, format_points, strip_control_characters};
+use crate::text::{format_days, format_points_with_noun, strip_control_characters};
 
 /// A student's points from the tests, the late penalty or manual correction, and the final points.
 /// All points are [rounded as they are shown](round_to_hundredths).
@@ -35,7 +35,7 @@ impl FinalScore {
                 days => format!(", {days} of them excused"),
             };
             let deducted = match self.points {
-                Some(_) => format!(": {} points deducted", format_points(self.late_points)),
+                Some(_) => format!(": {} deducted", format_points_with_noun(self.late_points)),
                 None => String::new(),
             };
             format!("{} late{excused}{deducted}.", format_days(self.late))

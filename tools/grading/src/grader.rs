@@ -33,7 +33,7 @@ use super::{
     score_sheet::{ScoreSheet, run_that_could_not_start, to_run_grade},
     strays,
     submission::{BuildRisk, Files, ReplacedLab},
-    text::format_points,
+    text::format_points_with_noun,
 };
 use handout::{Lab, white_box};
 
@@ -247,7 +247,7 @@ impl Grader {
                 Status::NotRun => test.runs.len() as u64,
                 _ => test.planned,
             };
-            let points = format!("{} points", format_points(sheet.grade.totals().points));
+            let points = format_points_with_noun(sheet.grade.totals().points);
             bar.set_progress(sheet.grade.tests.iter().map(settled_runs).sum(), points);
         }
         Ok(())
@@ -303,7 +303,9 @@ impl Grader {
         let isolated = run_in(RunMode::Isolated).await;
         let needs_threads = isolation.excuses_failure(&isolated);
         if !needs_threads && isolated.skip_reason().is_none() {
-            return isolated;
+            // Only a run in one process can tell which messages the checks do not recognise.
+            let unchecked = shared.and_then(|run| run.unchecked).or(isolated.unchecked);
+            return RunGrade { unchecked, ..isolated };
         }
         let shared = match shared {
             Some(run) => run,
@@ -497,7 +499,7 @@ pub(super) fn build_run_spec(
 }
 
 /// Returns the folder of Lab 1's input books, if `CORPUS` names one.
-fn corpus_folder() -> Option<PathBuf> {
+pub(super) fn corpus_folder() -> Option<PathBuf> {
     let chosen = std::env::var_os("CORPUS").filter(|folder| !folder.is_empty())?;
     PathBuf::from(chosen).canonicalize().ok()
 }

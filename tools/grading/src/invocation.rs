@@ -30,7 +30,9 @@ use crate::{
     overlay::overlay,
     own_lines,
     policy::{Policy, PolicySource},
-    print_warnings, report,
+    print_warnings,
+    private_paths::{exposing_folder, reject_exposed_paths},
+    report,
     result::{BuildOutcome, Grade, GradingVersion, Status},
     sandbox::ISOLATION_NOTE_PREFIX,
     score_sheet::ScoreSheet,
@@ -40,6 +42,7 @@ use crate::{
         self, Files, ReplacedLab, Submission,
         archive::{self, Support, UnpackedArchive},
     },
+    text::format_points_with_noun,
 };
 
 /// The exit code if the parent process has exited. Shells report the same code for a command that
@@ -63,6 +66,9 @@ pub(super) struct Invocation<'a> {
     labs: Vec<Lab>,
     workspace: PathBuf,
     out: PathBuf,
+    cache: PathBuf,
+    /// Whether the code comes from the workspace whose tests grade it, so that the user trusts it.
+    is_own_code: bool,
     _lock: ResultsLock,
     upload: SubmittedFolderOrArchive,
     student_files: StudentFileRules,
@@ -79,8 +85,9 @@ struct SubmittedFolderOrArchive {
 }
 
 impl SubmittedFolderOrArchive {
-    /// Opens the submission at the path `given`, and unpacks it if it is an archive.
-    fn open(given: &Path) -> Result<Self> {
+    /// Opens the submission at the path `given`, and unpacks it if it is an archive. A file of
+    /// another kind is a wrong argument, unless it `is_in_batch`, where a student has uploaded it.
+    fn open(given: &Path, is_in_batch: bool) -> Result<Self> {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
         let file = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let (name, unpacked) = match given.is_file().then(|| archive::support_for(given)) {
@@ -88,10 +95,17 @@ impl SubmittedFolderOrArchive {
                 let stem = archive::strip_any_archive_extension(&file).unwrap_or(&file);
                 (stem, archive::unpack(given).map(Some))
             }
-            Some(Support::Unreadable) => bail!(
-                "this archive format is not supported; ask the student for a zip or tar.gz archive"
-            ),
-            Some(Support::NoArchive) => bail!("neither a folder nor a zip or tar archive"),
+            Some(support) => {
+                let why = anyhow!(if support == Support::Unreadable {
+                    "this archive format is not supported; a zip or tar.gz archive is needed"
+                } else {
+                    "neither a folder nor a zip or tar archive"
+                });
+                if !is_in_batch {
+                    return Err(why);
+                }
+                (&*file, Err(why))
+            }
             None => {
                 fs::read_dir(given)?;
                 // Learning platforms export a folder for each student with the uploaded archives.
@@ -107,6 +121,7 @@ impl SubmittedFolderOrArchive {
                 return Ok(outer);
             };
             inner.notes.extend(outer.notes);
+            inner.unopened_neighbours.extend(outer.unopened_neighbours);
             anyhow::Ok(inner)
         };
         match unpacked.and_then(innermost) {
@@ -147,7 +162,7 @@ impl<'a> Invocation<'a> {
         }
         let (given, mut student_files) =
             (options.submission.as_ref().unwrap_or(&workspace), StudentFileRules::load());
-        let upload = SubmittedFolderOrArchive::open(given)
+        let upload = SubmittedFolderOrArchive::open(given, options.tied)
             .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
         let found = Submission::find(&upload.dir).default_labs();
         let source = PolicySource::read(options.policy.as_deref(), hidden_seeds_from_env()?)?;
@@ -157,9 +172,31 @@ impl<'a> Invocation<'a> {
         let policy = source.plan(&all_test_cases(&workspace, needed)?, &options.lab, &found)?;
         student_files.crates = policy.crates.clone();
         let out = options.out.clone().unwrap_or_default();
+        let cache = options.cache.clone().unwrap_or_else(|| workspace.join(DEFAULT_BUILD_CACHE));
+        let is_workspace = |folder: PathBuf| upload.dir.canonicalize().ok() == Some(folder);
+        let is_own_code =
+            options.student_workspace.is_some() || workspace.canonicalize().is_ok_and(is_workspace);
+        if !options.allow_missing_sandbox && !is_own_code {
+            reject_exposed_paths([
+                ("--submission", &**given),
+                ("--out", &out),
+                ("--cache", &cache),
+            ])?;
+        }
         let _lock = claim_output_folder(&out, options.fingerprint)
             .map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
-        Ok(Self { options, policy, labs, workspace, out, _lock, upload, student_files })
+        Ok(Self {
+            options,
+            policy,
+            labs,
+            workspace,
+            out,
+            cache,
+            is_own_code,
+            _lock,
+            upload,
+            student_files,
+        })
     }
 
     /// Grades, writes the reports, and returns the exit code.
@@ -181,10 +218,7 @@ impl<'a> Invocation<'a> {
         };
         let grade = &mut sheet.grade;
         grade.has_sources = Some(submission.has_sources);
-        if let Some(Ok(archive)) = &self.upload.unpacked {
-            grade.notes.extend_from_slice(&archive.notes);
-        }
-        grade.notes.append(&mut submission.notes);
+        self.add_notes_about_files(&submission, grade);
         // Check for unreadable files before refusing the submission, because files that seem
         // missing may only be unreadable.
         if let Some(unreadable) = submission.unreadable.first() {
@@ -234,6 +268,23 @@ impl<'a> Invocation<'a> {
         self.print_result(&grade)
     }
 
+    /// Adds the notes about the submission's files, and about ours if the submission can read them.
+    fn add_notes_about_files(&self, submission: &Submission, grade: &mut Grade) {
+        grade.unopened_archives.clone_from(&submission.unopened_archives);
+        if let Some(Ok(archive)) = &self.upload.unpacked {
+            grade.notes.extend_from_slice(&archive.notes);
+            grade.unopened_archives.extend_from_slice(&archive.unopened_neighbours);
+        }
+        grade.notes.extend(grade.unopened_archives.iter().chain(&submission.notes).cloned());
+        if let Some(folder) = exposing_folder(&self.workspace).filter(|_| !self.is_own_code) {
+            grade.notes.push(format!(
+                "{ISOLATION_NOTE_PREFIX}submissions can read our solutions; move the workspace out \
+                 of {}",
+                folder.display()
+            ));
+        }
+    }
+
     /// Creates the score sheet, with the policy's tests, none of which has run yet.
     fn new_score_sheet(&self, pristine: &Files) -> ScoreSheet {
         let isolate = format!("{:?}", self.options.isolate);
@@ -260,10 +311,8 @@ impl<'a> Invocation<'a> {
         let (options, theirs) = (self.options, &submission.files);
         let files = overlay(pristine, &submission.built_labs(&labs), theirs, &self.student_files)?;
         let can_isolate = labs.iter().any(|lab| lab.supports_isolation());
-        let cache =
-            options.cache.clone().unwrap_or_else(|| self.workspace.join(DEFAULT_BUILD_CACHE));
         let mut grader = Grader::new(
-            cache,
+            self.cache.clone(),
             files,
             labs,
             options.jobs.map_or_else(cpu_core_count, NonZero::get),
@@ -272,7 +321,7 @@ impl<'a> Invocation<'a> {
         grader.is_only_attempt =
             self.policy.total.is_some() && (!options.tied || self.policy.fails_out_of_time);
         grader.submitted = theirs.keys().cloned().collect();
-        grader.requires_sandbox = !options.allow_missing_sandbox && !self.is_own_code();
+        grader.requires_sandbox = !options.allow_missing_sandbox && !self.is_own_code;
         grader.replaced_labs.clone_from(&submission.replaced_labs);
         grader
             .settings_folder
@@ -296,14 +345,6 @@ impl<'a> Invocation<'a> {
             grade.notes.extend(places.map(|place| format!("{place}, {consequence}")));
         }
         Ok(grader)
-    }
-
-    /// Returns whether the code comes from the workspace whose tests grade it, so that the user
-    /// trusts it already.
-    fn is_own_code(&self) -> bool {
-        let is_workspace = |folder: PathBuf| self.upload.dir.canonicalize().ok() == Some(folder);
-        self.options.student_workspace.is_some()
-            || self.workspace.canonicalize().is_ok_and(is_workspace)
     }
 
     /// Prints the points and any problems with the grading, and returns the exit code.
@@ -340,7 +381,8 @@ impl<'a> Invocation<'a> {
         if let Some((lost, fault)) = grade.ungraded_points_and_reason() {
             // `lab grade-all` keeps this line in a log that every user may read.
             let why = report::hide_seeds_in_text(grade, fault).replace('\n', "; ");
-            print_note(&format!("ungraded: tests worth {lost} points must be run again: {why}"));
+            let lost = format_points_with_noun(lost);
+            print_note(&format!("ungraded: tests worth {lost} must be run again: {why}"));
             return Ok(HARNESS_FAULT);
         }
         Ok(if self.options.fail_under.is_some_and(|least| percent < least) {

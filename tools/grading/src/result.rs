@@ -38,6 +38,10 @@ pub(super) struct Grade {
     /// review them, and `lab grade-all` grades the submission again when it is repeated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) possible_machine_faults: Vec<String>,
+    /// A note for each archive beside the graded code that cannot be opened, and may contain the
+    /// code that the student meant to hand in.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) unopened_archives: Vec<String>,
     /// Messages for staff about settings of the policy that have no effect.
     #[serde(default)]
     pub(super) policy_warnings: Vec<String>,
@@ -185,6 +189,10 @@ pub(super) struct RunGrade {
     /// costs no points.
     #[serde(skip)]
     pub(super) warning: Option<String>,
+    /// Which checks could not be made in this run, if any. The reports show it as a finding that
+    /// costs no points.
+    #[serde(skip)]
+    pub(super) unchecked: Option<String>,
     /// Why the run failed, or `None` if it passed or was skipped.
     pub(super) failure: Option<Failure>,
     /// Whether the run has exceeded a time limit, and the policy counts that as a failure.

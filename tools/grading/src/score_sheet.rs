@@ -95,6 +95,7 @@ impl ScoreSheet {
     pub(super) fn record_run(&mut self, index: usize, run: RunGrade) -> bool {
         let run = self.judge_slowness(run);
         self.add_warning(index, &run);
+        self.add_skipped_check(index, &run);
         let test = &mut self.grade.tests[index];
         let is_fault = run.is_inconclusive();
         test.runs.push(run);
@@ -207,6 +208,25 @@ impl ScoreSheet {
             test.part,
             repetition_label(test.clock)
         ));
+    }
+
+    /// Records as a finding that a run has passed without one of its checks. This happens at most
+    /// once for each test, and once for each text.
+    fn add_skipped_check(&mut self, index: usize, run: &RunGrade) {
+        let test = &self.grade.tests[index];
+        let note_of = |run: &RunGrade| run.unchecked.clone().filter(|_| run.has_passed());
+        let Some(note) = note_of(run) else { return };
+        if test.runs.iter().any(|run| note_of(run).is_some())
+            || self.grade.findings.iter().any(|finding| finding.ends_with(&note))
+        {
+            return;
+        }
+        let finding = format!("{}: a check was skipped, which costs no points: {note}", test.name);
+        if run.hidden || test.visibility != Visibility::Visible {
+            self.grade.findings.push(finding);
+        } else {
+            self.add_note_for_student_and_staff(finding);
+        }
     }
 
     /// Records a note that costs no points, and that both the student and staff see.
@@ -360,6 +380,7 @@ pub(super) fn to_run_grade(record: RunRecord, hidden: bool, output: &str) -> Run
         unsaved_state: record.unsaved_state.map(short),
         strict: false,
         warning: warning.map(short),
+        unchecked: record.unchecked.map(short),
         failure: failure.map(truncate_failure),
         is_failed_for_time: false,
         possible_machine_fault: None,

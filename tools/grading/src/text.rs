@@ -76,6 +76,12 @@ pub(crate) fn format_points(points: f64) -> String {
     format!("{points:.2}").trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
+/// Formats a number of points with its noun, such as `1 point` or `2.5 points`.
+pub(crate) fn format_points_with_noun(points: f64) -> String {
+    let number = format_points(points);
+    format!("{number} point{}", if number == "1" { "" } else { "s" })
+}
+
 /// Formats a number of days, such as `1 day` or `2 days`.
 pub(crate) fn format_days(days: u32) -> String {
     format!("{days} day{}", if days == 1 { "" } else { "s" })
@@ -108,6 +114,12 @@ mod tests {
         );
         assert_eq!(strip_control_characters("a\u{fffe}b\u{ffff}"), "a\u{fffd}b\u{fffd}");
         assert_eq!(strip_control_characters("\u{202e}dessap\u{202c} \u{2067}x"), "dessap x");
+    }
+
+    #[test]
+    fn only_one_point_is_singular() {
+        let texts = [0.0, 1.0, 1.001, 1.5, 10.0].map(format_points_with_noun);
+        assert_eq!(texts, ["0 points", "1 point", "1 point", "1.5 points", "10 points"]);
     }
 
     #[test]

@@ -34,9 +34,11 @@ const STUDENT_COLUMNS: &[(&str, &str, StudentCellFn)] = &[
     ("reason", "", |one| text_cell(one.reason_for_score())),
     ("page", "", |one| text_cell(&one.page)),
     ("username", "", |one| text_cell(one.student.username())),
+    ("open_questions", "", |one| text_cell(one.describe_questions())),
     ("", "changed by", |one| text_cell(one.score.describe_adjustments())),
     ("", "state", |one| text_cell(one.state_with_reason())),
     ("", "submission", |one| text_cell(one.submission_names())),
+    ("", "open questions", |one| text_cell(one.describe_questions())),
 ];
 
 /// The columns of the tables that have one row per submission. Each entry gives the heading in
@@ -87,6 +89,9 @@ pub(super) fn student_table<'a>(
 ) -> Table {
     let records = records.into_iter().collect_vec();
     let mut table = Table::new(records.len());
+    table.keywords.extend(records.iter().map(|StudentRecord { student, .. }| {
+        [&student.number, &student.email, student.username()].join(" ")
+    }));
     for (spreadsheet, page, cell) in STUDENT_COLUMNS {
         match if is_page { *page } else { *spreadsheet } {
             "" => {}

@@ -5,11 +5,12 @@
 //! | `options` | checks the command line, and finds the submissions |
 //! | `platform` | parses the names that learning platforms give to submissions |
 //! | `out_folder` | the names of the output files, the locks, and which files are ours |
-//! | `outdated` | moves results that are no longer current to `OUT/outdated` |
+//! | `outdated`, `edits` | move outdated results and edited files to `OUT/outdated` |
 //! | `merge` | copies the results from other machines |
 //! | `fingerprint` | detects whether a submission has changed since it was graded |
 //! | `workers`, `slot`, `child` | grade in parallel, each in its own build folder and process |
 //! | `class` | the students, their late days and corrections |
+//! | `questions` | the doubts that staff must settle, and the step that closes each |
 //! | `row`, `columns`, `table` | a submission's figures, the tables' columns, and their formats |
 //! | `results`, `page` | write `summary.csv`, `grades.xlsx`, `grades.csv` and `index.html` |
 //! | `student_pages` | writes each student's page, with the final points |
@@ -22,6 +23,7 @@ mod child;
 mod class;
 mod columns;
 mod copies;
+mod edits;
 mod fingerprint;
 mod merge;
 mod options;
@@ -30,6 +32,7 @@ mod outdated;
 mod outliers;
 mod page;
 mod platform;
+mod questions;
 mod results;
 mod row;
 mod slot;
@@ -42,22 +45,31 @@ mod workers;
 use std::{ffi::OsString, io, path::PathBuf};
 
 pub use class::{ACCEPT_HELP, AcceptOptions, record_manual_points};
+use handout::Lab;
 pub use options::{HELP, Options};
 
-use crate::{DEFAULT_BUILD_CACHE, create_runtime, report_usage_error, sandbox::current_executable};
+use crate::{
+    DEFAULT_BUILD_CACHE, all_test_cases, create_runtime, report_usage_error,
+    sandbox::current_executable,
+};
 
 /// Grades every submission that is not graded yet, and returns the exit code.
 ///
 /// # Errors
 /// If standard output is closed, or a file cannot be written.
 pub fn grade_all(options: &Options) -> io::Result<u8> {
+    let workspace = handout::find_workspace_root();
+    // The policy is checked against the tests of all suites.
+    if let Some(Err(error)) = workspace.as_ref().map(|root| all_test_cases(root, &Lab::ALL)) {
+        return report_usage_error(error);
+    }
     let command = [current_executable()?.into_os_string(), OsString::from("grade")];
     // Staff usually try their policy by grading the reference solution first, so the workspace's
     // cache may contain a build that can be reused.
     grade_all_with_command(
         options,
         &command,
-        handout::find_workspace_root().map(|workspace| workspace.join(DEFAULT_BUILD_CACHE)),
+        workspace.map(|workspace| workspace.join(DEFAULT_BUILD_CACHE)),
     )
 }
 
@@ -70,7 +82,7 @@ fn grade_all_with_command(
 ) -> io::Result<u8> {
     options::Batch::new(options).map_or_else(report_usage_error, |mut batch| {
         outdated::move_outdated_results(&batch, !options.merge.is_empty())?;
-        batch.check_overrides()?;
+        batch.review_decisions()?;
         merge::merge(&batch, &options.merge)?;
         create_runtime()?.block_on(workers::grade_remaining_submissions(&batch, command, earlier))
     })

@@ -10,25 +10,29 @@ use std::{
 
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum, builder::PossibleValue};
+use run_protocol::shell::quote_path;
 use toml_edit::{DocumentMut, Item, visit::Visit};
 
 use super::{
-    class::{Class, OverrideHistory},
+    class::{Class, DecisionHistory},
+    edits::TABLE_HASHES,
     fingerprint,
-    out_folder::{self, GRADED_FOLDER, OVERRIDE_HISTORY, OVERVIEW, STUDENT_TABLES, SUMMARY_CSV},
+    out_folder::{self, DECISION_HISTORY, GRADED_FOLDER, OVERVIEW, STUDENT_TABLES, SUMMARY_CSV},
     platform::uploader_of,
 };
 use crate::{
     cpu_core_count,
     files::{self, read_report},
+    hidden_seeds_from_env,
     lock::Lock,
     options::IsolationSetting,
-    policy::{HIDDEN_SEEDS_ENV_VAR, PolicySource},
+    policy::{HIDDEN_SEEDS_ENV_VAR, Policy, PolicySource},
+    private_paths::{reject_exposed_paths, resolve},
     report::GRADE_JSON,
     result::Grade,
     submission::archive,
 };
-use runner::output::print_note;
+use runner::{output::print_note, suites};
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
@@ -39,11 +43,12 @@ submission again, remove its folder in OUT/graded.
 
   OUT/graded/NAME/    the reports of `lab grade`, and its output in lab.log
   OUT/summary.csv     one row per submission, with the points from the tests
-  OUT/index.html      the overview, with the final points if there is a class list
+  OUT/index.html      the overview, with the open questions and, with --class, the final points
   OUT/grades.xlsx     with --class: one row per student, with late days and corrections
   OUT/grades.csv      the same table as CSV; grades-for-import.csv has only the rows with points
+                      that no open question may have lowered
   OUT/student-pages/  with --class: the pages of team members and of students without a report
-  OUT/outdated/       earlier results that are no longer current
+  OUT/outdated/       earlier results that are no longer current, and files that you have edited
 
 To use several machines, run each with the same SUBMISSIONS and with --shard 1/4, 2/4 and so on.
 They may share OUT. Then run once more without --shard, with --merge for each separate OUT. That
@@ -51,9 +56,11 @@ writes the summary, lists the submissions that were graded twice, and grades the
 
 Exit codes:
   0    all submissions of this shard are graded, whatever their scores, or have nothing to grade
-  1    some submissions could not be graded; the summary says why
-  2    usage error: a missing or empty folder, an invalid shard, or an OUT that is inside
-       SUBMISSIONS, is in use, or has files that would be overwritten
+  1    some submissions could not be graded, or the machine may have cost them points; the summary
+       says why. Other open questions do not change the exit code
+  2    usage error: a missing or empty folder, an invalid policy, class list or shard, a folder
+       that submissions can read, or an OUT that is inside SUBMISSIONS, is in use, or has files
+       that would be overwritten
   5    the test framework failed, OUT cannot be written, or the machine has no sandbox
   130  interrupted by Ctrl-C (128 + the number of any other signal); run the command again";
 
@@ -164,6 +171,8 @@ pub(super) struct Batch {
     pub(super) loose_files: Vec<String>,
     /// The names of the graded labs or parts. Empty if each submission decides.
     pub(super) assignment: String,
+    /// The sentence that shows how to run `lab grade-accept` for this class list and assignment.
+    pub(super) accept_hint: String,
     /// The version of the tests that a current grade has.
     pub(super) tests_version: String,
     pub(super) out: PathBuf,
@@ -186,7 +195,8 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// Checks the options. An error says what is wrong and what to do.
+    /// Checks the options, the policy and the class list, and only then creates the output folder.
+    /// An error says what is wrong and what to do.
     pub(super) fn new(options: &Options) -> Result<Self> {
         let folder = &options.submissions;
         if !folder.is_dir() {
@@ -200,30 +210,25 @@ impl Batch {
         {
             bail!("--merge {}: nothing was graded there", other.display());
         }
-        let (rules, late_percent, has_hidden_seeds) =
-            read_policy_and_late_penalty(options.policy.as_deref())?;
-        // Leave an invalid policy to `lab grade`, which knows the tests.
-        let source = PolicySource::read(options.policy.as_deref(), None)?;
-        let scope = source.scope_even_if_malformed(&options.lab)?;
-        let out = create_out_folder(&folder, &options.out)?;
+        let source = PolicySource::read(options.policy.as_deref(), hidden_seeds_from_env()?)?;
+        let policy = source.plan_for_any_submission(&suites::cases(), &options.lab)?;
+        let scope = source.scope(&options.lab, &[])?;
+        let (rules, has_hidden_seeds) = read_rules(options.policy.as_deref(), &policy)?;
+        let out = check_out_folder(&folder, &options.out)?;
         let (submissions, loose_files) = find_submissions(&folder, &out, options.shard)?;
-        let lock = out_folder::lock_shard(&out, options.shard)?;
+        if !options.allow_missing_sandbox {
+            reject_exposed_paths(private_paths(options, &submissions))?;
+        }
         let loose: Vec<&str> = loose_files.iter().map(String::as_str).collect();
-        let names: Vec<&str> =
-            submissions.iter().map(|submission| submission.name.as_str()).collect();
-        let class = options
-            .class
-            .as_ref()
-            .map(|file| {
-                Class::read(file, &names, &loose, late_percent, &|name| scope.is_graded(name))
-            })
-            .transpose()?;
+        let names: Vec<&str> = submissions.iter().map(|one| one.name.as_str()).collect();
+        let is_assignment = |name: &str| scope.is_graded(name);
+        let read_class =
+            |file: &Path| Class::read(file, &names, &loose, policy.late_percent, &is_assignment);
+        let class = options.class.as_deref().map(read_class).transpose()?;
         if let Some(class) = &class {
             let pages = class.separate_pages().iter().map(String::as_str);
-            out_folder::reject_foreign_files(
-                &out,
-                pages.chain(STUDENT_TABLES).chain([OVERRIDE_HISTORY]),
-            )?;
+            let files = pages.chain(STUDENT_TABLES).chain([DECISION_HISTORY]);
+            out_folder::reject_foreign_files(&out, files)?;
         }
         let shard = options.shard.file_name();
         let jobs = options.jobs.map_or_else(cpu_core_count, NonZeroUsize::get);
@@ -232,18 +237,22 @@ impl Batch {
         let cache = options.cache.clone().unwrap_or_else(|| out.join(".cache").join(shard));
         let cache = std::path::absolute(&cache).map_err(|error| path_error(&cache, &error))?;
         let arguments = lab_grade_arguments(options, (cpu_core_count() / jobs).max(1))?;
+        let tests_version = fingerprint::current_version_of_tests()?;
+        fs::create_dir_all(out.join(GRADED_FOLDER)).map_err(|error| path_error(&out, &error))?;
+        let lock = out_folder::lock_shard(&out, options.shard)?;
         Ok(Self {
             submissions,
             loose_files,
             assignment: scope.assignment.join_names(", "),
-            tests_version: fingerprint::current_version_of_tests()?,
+            accept_hint: accept_hint(options, &source.listed_labs()?),
+            tests_version,
             out,
             jobs,
             arguments,
             allow_missing_sandbox: options.allow_missing_sandbox,
             rules,
             has_hidden_seeds,
-            late_percent,
+            late_percent: policy.late_percent,
             class,
             cache,
             _lock: lock,
@@ -263,16 +272,16 @@ impl Batch {
         replace(file, bytes)
     }
 
-    /// Finds the students whose submission has changed since their points were overridden.
-    pub(super) fn check_overrides(&mut self) -> io::Result<()> {
+    /// Finds the uploads and changes that are newer than the decisions in the class list.
+    pub(super) fn review_decisions(&mut self) -> io::Result<()> {
         let Some(class) = &mut self.class else { return Ok(()) };
         // A submission that cannot be read is reported when it is graded.
         let hash = |one| fingerprint::hash_submission(one).unwrap_or_default();
-        let hashes: Vec<String> = self.submissions.iter().map(hash).collect();
+        let uploads: Vec<_> = self.submissions.iter().map(|one| (&*one.name, hash(one))).collect();
         let _lock = out_folder::lock_shared_files(&self.out)?;
-        let file = self.out.join(OVERRIDE_HISTORY);
-        let mut history: OverrideHistory = read_report(&file, "").unwrap_or_default();
-        class.find_outdated_overrides(&mut history, &hashes);
+        let file = self.out.join(DECISION_HISTORY);
+        let mut history: DecisionHistory = read_report(&file, "").unwrap_or_default();
+        class.review_decisions(&mut history, &uploads);
         files::replace(&file, &serde_json::to_vec(&history)?)
     }
 }
@@ -281,42 +290,64 @@ fn path_error(path: &Path, error: &io::Error) -> anyhow::Error {
     anyhow!("{}: {error}", path.display())
 }
 
-/// Returns three values: the bytes of the policy and the hidden seeds, wherever `lab grade` finds
-/// them, the late penalty in percent, and whether there are hidden seeds. A submission is graded
-/// again if those bytes change.
+/// Returns the paths that no submission may read, each with the name of its argument. A single
+/// submission may be a link to another place.
+fn private_paths<'a>(
+    options: &'a Options,
+    submissions: &'a [Submission],
+) -> impl Iterator<Item = (&'a str, &'a Path)> {
+    let all = [("SUBMISSIONS", &options.submissions), ("--out", &options.out)]
+        .into_iter()
+        .chain(options.cache.iter().map(|path| ("--cache", path)))
+        .chain(options.class.iter().map(|path| ("--class", path)))
+        .chain(options.merge.iter().map(|path| ("--merge", path)))
+        .chain(submissions.iter().map(|one| ("the submission", &one.place)));
+    all.map(|(argument, path)| (argument, path.as_path()))
+}
+
+/// Returns the sentence that shows how to set points. `listed` are the policy's labs.
+fn accept_hint(options: &Options, listed: &[String]) -> String {
+    let names = if options.lab.is_empty() { listed } else { &options.lab };
+    let lab = if names.is_empty() { "LAB".to_owned() } else { names.join(",").replace(' ', "") };
+    let list = options.class.as_deref().map_or_else(|| "FILE".into(), quote_path);
+    let missing = if options.class.is_none() || names.is_empty() {
+        " with the same --class and --lab"
+    } else {
+        ""
+    };
+    format!(
+        "to set or keep a student's points, run `lab grade-accept --class {list} --lab {lab} \
+         STUDENT POINTS REASON`, and repeat `lab grade-all`{missing}"
+    )
+}
+
+/// Returns the bytes of the policy in the file `path` and of the hidden seeds, and whether there
+/// are hidden seeds. A submission is graded again if those bytes change.
 ///
 /// The late penalty is not one of these inputs, because it is deducted afterwards and needs no
 /// regrading. Time limits are left out too if a submission that ran out of time is not graded yet
 /// anyway.
-fn read_policy_and_late_penalty(policy: Option<&Path>) -> Result<(Vec<u8>, f64, bool)> {
+fn read_rules(path: Option<&Path>, policy: &Policy) -> Result<(Vec<u8>, bool)> {
     let mut rules = env::var_os(HIDDEN_SEEDS_ENV_VAR).unwrap_or_default().into_encoded_bytes();
     let has_seeds = !rules.is_empty();
-    let Some(policy) = policy else { return Ok((rules, 0.0, has_seeds)) };
-    let bytes = fs::read(policy).map_err(|error| path_error(policy, &error))?;
-    let table = plain_text::decode(&bytes).ok().and_then(|text| text.parse::<DocumentMut>().ok());
-    // Leave an invalid policy to `lab grade`, which gives a better error message.
-    let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0, has_seeds)) };
-    let out_of_time = table.get("limits").and_then(|limits| limits.get("out_of_time"));
-    let fails_out_of_time = out_of_time.and_then(Item::as_str) == Some("failed");
-    if !fails_out_of_time {
+    let Some(path) = path else { return Ok((rules, has_seeds)) };
+    let mut table: DocumentMut = policy.text.parse()?;
+    if !policy.fails_out_of_time {
         remove_settings(&mut table, "limits", &["total_seconds", "build_seconds", "out_of_time"]);
     }
     // On the real clock, a run fails if it exceeds `wall_seconds`. The setting can therefore be
     // ignored only if the policy does not use that clock.
-    if !fails_out_of_time && !uses_real_clock(&table) {
+    if !policy.fails_out_of_time && !uses_real_clock(&table) {
         remove_settings(&mut table, "defaults", &["wall_seconds"]);
     }
-    let late = table.remove("late");
-    let percent = late.as_ref().and_then(|late| late.get("percent"));
-    let percent = percent
-        .and_then(|percent| percent.as_float().or(percent.as_integer().map(|whole| whole as f64)));
+    table.remove("late");
     rules.extend(table.to_string().into_bytes());
     let hidden =
         table.get("seeds").and_then(|seeds| seeds.get("hidden_file")).and_then(Item::as_str);
-    if let Some(file) = hidden.map(|name| policy.parent().unwrap_or(Path::new("")).join(name)) {
+    if let Some(file) = hidden.map(|name| path.parent().unwrap_or(Path::new("")).join(name)) {
         rules.extend(fs::read(&file).map_err(|error| path_error(&file, &error))?);
     }
-    Ok((rules, percent.unwrap_or_default(), has_seeds || hidden.is_some()))
+    Ok((rules, has_seeds || hidden.is_some()))
 }
 
 /// Removes settings from a section, and removes the section if it is then empty.
@@ -329,23 +360,19 @@ fn remove_settings(table: &mut DocumentMut, section: &str, settings: &[&str]) {
     }
 }
 
-/// Creates the output folder. It must be separate from the submissions, so that neither is mistaken
-/// for the other.
-fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
-    // Check before creating the folder, so that a refusal leaves nothing behind.
-    let wanted = std::path::absolute(out).map_err(|error| path_error(out, &error))?;
-    let around =
-        wanted.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
+/// Returns the full path of the output folder. It must be separate from the submissions, so that
+/// neither is mistaken for the other.
+fn check_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
+    let wanted = resolve(out).map_err(|error| path_error(out, &error))?;
     let (given, inputs) = (out.display(), submissions.display());
-    if around.starts_with(submissions) {
+    if wanted.starts_with(submissions) {
         bail!("--out {given} is inside the submissions; choose a folder next to {inputs}");
     }
-    if submissions.starts_with(around.join(GRADED_FOLDER)) && wanted.exists() {
+    if submissions.starts_with(wanted.join(GRADED_FOLDER)) {
         bail!("{inputs} contains the reports that were written to --out {given}, not submissions");
     }
-    out_folder::reject_foreign_files(out, [SUMMARY_CSV, OVERVIEW])?;
-    fs::create_dir_all(wanted.join(GRADED_FOLDER)).map_err(|error| path_error(out, &error))?;
-    wanted.canonicalize().map_err(|error| path_error(out, &error))
+    out_folder::reject_foreign_files(out, [SUMMARY_CSV, OVERVIEW, TABLE_HASHES])?;
+    Ok(wanted)
 }
 
 /// Returns the submissions (folders and archives) in `folder`, sorted by name, and the names of

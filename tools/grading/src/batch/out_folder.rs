@@ -8,7 +8,12 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 
-use super::{class::OverrideHistory, options::BatchShare, page::is_overview};
+use super::{
+    class::DecisionHistory,
+    edits::{TABLE_HASHES, TableHashes},
+    options::BatchShare,
+    page::is_overview,
+};
 use crate::{files::read_report, lock::Lock, report::page::is_student_page};
 
 /// The folder with the reports of each submission.
@@ -19,10 +24,11 @@ pub(super) const STUDENT_PAGES_FOLDER: &str = "student-pages";
 pub(super) const SUMMARY_CSV: &str = "summary.csv";
 /// The page for staff.
 pub(super) const OVERVIEW: &str = "index.html";
-/// The tables with one row per student: a workbook, the same table as CSV, and its rows with points.
+/// The tables with one row per student: a workbook, the same table as CSV, and the rows that can be
+/// imported.
 pub(super) const STUDENT_TABLES: [&str; 3] = ["grades.xlsx", "grades.csv", "grades-for-import.csv"];
-/// The file that stores the [`OverrideHistory`].
-pub(super) const OVERRIDE_HISTORY: &str = ".override-history.json";
+/// The file that stores the [`DecisionHistory`].
+pub(super) const DECISION_HISTORY: &str = ".override-history.json";
 /// The start of the name of a shard's lock file, which continues as in `1-of-4`.
 const SHARD_LOCK_PREFIX: &str = ".lock-";
 
@@ -39,7 +45,8 @@ pub(super) fn is_our_file(file: &Path) -> bool {
         }
         SUMMARY_CSV => has_headings("submission,state,build,points,"),
         OVERVIEW => is_overview(&text()),
-        OVERRIDE_HISTORY => read_report::<OverrideHistory>(file, "").is_ok(),
+        DECISION_HISTORY => read_report::<DecisionHistory>(file, "").is_ok(),
+        TABLE_HASHES => read_report::<TableHashes>(file, "").is_ok(),
         name if name == table || name == import => {
             has_headings("name,number,e-mail,submission,state,points,")
         }

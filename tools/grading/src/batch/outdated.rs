@@ -1,5 +1,5 @@
 //! Moves results that are no longer current out of the way. They are kept, because the cause may be
-//! a wrong argument.
+//! a wrong argument. Files that staff have edited are kept in the same way.
 
 use std::{
     collections::HashSet,
@@ -14,6 +14,7 @@ use runner::output::print_note;
 
 use super::{
     child::{has_current_reports, has_reports},
+    edits::{edited_pages, edited_tables},
     options::Batch,
     out_folder::{GRADED_FOLDER, STUDENT_TABLES, entries_of, is_our_file, lock_shared_files},
 };
@@ -43,7 +44,19 @@ pub(super) fn move_outdated_results(batch: &Batch, will_merge: bool) -> io::Resu
         let tables = STUDENT_TABLES.iter().map(|name| batch.out.join(name));
         outdated.extend(tables.filter(|file| is_our_file(file)));
     }
-    if outdated.is_empty() {
+    let edited = [edited_tables(&batch.out, batch.class.is_some()), edited_pages(&batch.out)];
+    move_to_new_folder(batch, &outdated, &edited.concat())
+}
+
+/// Moves the tables that staff have edited since they were written. The caller must hold the lock
+/// of the shared files.
+pub(super) fn move_edited_tables(batch: &Batch) -> io::Result<()> {
+    move_to_new_folder(batch, &[], &edited_tables(&batch.out, batch.class.is_some()))
+}
+
+/// Moves outdated results and edited files to a new numbered folder, if there are any.
+fn move_to_new_folder(batch: &Batch, outdated: &[PathBuf], edited: &[PathBuf]) -> io::Result<()> {
+    if outdated.is_empty() && edited.is_empty() {
         return Ok(());
     }
     let folder = next_numbered_folder(&batch.out.join(OUTDATED_FOLDER));
@@ -52,17 +65,29 @@ pub(super) fn move_outdated_results(batch: &Batch, will_merge: bool) -> io::Resu
         // A report keeps its permissions, which may let everybody read those seeds.
         fs::set_permissions(&folder, Permissions::from_mode(0o700))?;
     }
-    for path in &outdated {
-        let inner = path.strip_prefix(&batch.out).map_err(io::Error::other)?;
-        // A file system that ignores letter case may have listed a folder under two names.
-        if path.exists() {
-            fs::rename(path, folder.join(inner))?;
-        }
+    let destination = |path: &Path| {
+        path.strip_prefix(&batch.out).map(|inner| folder.join(inner)).map_err(io::Error::other)
+    };
+    // A path may have moved with its folder, or under a name that differs in letter case.
+    for path in outdated.iter().chain(edited).filter(|path| path.exists()) {
+        let destination = destination(path)?;
+        destination.parent().map_or(Ok(()), fs::create_dir_all)?;
+        fs::rename(path, destination)?;
     }
-    print_note(&format!(
-        "results for other submissions, tests or options were moved to {}",
-        folder.display()
-    ));
+    if !outdated.is_empty() {
+        print_note(&format!(
+            "results for other submissions, tests or options were moved to {}",
+            folder.display()
+        ));
+    }
+    for path in edited {
+        print_note(&format!(
+            "{} may have been edited, so it was moved to {}; edits there do not count, so enter \
+             corrections in the class list, or with `lab grade-accept`",
+            path.display(),
+            destination(path)?.display()
+        ));
+    }
     Ok(())
 }
 

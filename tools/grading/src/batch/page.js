@@ -33,11 +33,13 @@ for (const table of document.querySelectorAll('table')) {
   }
 }
 
-// A row is shown if it contains every word of the filter, ignoring case and accents.
+// A row is shown if its cells or its keywords contain every word of the filter, ignoring case and
+// accents.
 const simplify = text => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 const filter = document.getElementById('filter');
 const searched = [...document.querySelector('table').tBodies[0].rows]
-  .map(row => [row, simplify([...row.cells].map(cell => cell.textContent).join(' '))]);
+  .map(row => [row, [...row.cells].map(cell => cell.textContent).concat(row.dataset.keywords)])
+  .map(([row, texts]) => [row, simplify(texts.join(' '))]);
 function applyFilter() {
   const words = simplify(filter.value).split(/\s+/);
   for (const [row, text] of searched) row.hidden = !words.every(word => text.includes(word));

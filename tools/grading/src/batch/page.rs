@@ -3,10 +3,11 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{
-    class::{Class, HandIn, LISTED_NAMES_MAX, Notice, StudentRecord},
+    class::{Class, HandIn, StudentRecord},
     columns,
     out_folder::STUDENT_TABLES,
     outliers,
+    questions::{LISTED_NAMES_MAX, Notice, describe_missing_imports, notices},
     results::describe_progress,
     row::{State, SubmissionRow, count_in_state, graded_rows},
     table::{Cell, Table, text_cell},
@@ -19,11 +20,16 @@ const HISTOGRAM_BARS: usize = 10;
 /// The name of the program that writes the page, by which it recognises its own pages.
 const GENERATOR: &str = "lab grade-all";
 
+/// The CSS class of a row whose points staff must decide.
+const NEEDS_DECISION_STYLE: &str = "needs-decision";
+
 /// Everything that the page shows.
 #[derive(Default)]
 pub(super) struct Overview<'a> {
     /// The names of the graded labs or parts. Empty if each submission decides.
     pub(super) assignment: &'a str,
+    /// The sentence that shows how to run `lab grade-accept`.
+    pub(super) accept_hint: &'a str,
     pub(super) rows: &'a [SubmissionRow],
     pub(super) class: Option<&'a Class>,
     /// The record of each student. Empty if there is no class list.
@@ -54,10 +60,8 @@ impl Overview<'_> {
                     h1 { (title) }
                     p { "Submissions: " (describe_progress(rows)) ", " (count_in_state(rows, State::NotYetGraded)) " not yet" }
                     @if !warnings.is_empty() { h2 { "Warnings" } (render_list(warnings)) }
-                    @for Notice { heading, items } in class.iter().flat_map(|class| class.notices(rows, records)) {
-                        (render_notice(heading, &items))
-                    }
-                    (render_notice("files that are not graded, because they are neither folders nor archives", self.loose_files))
+                    (self.render_open_questions())
+                    (render_notice("files that are not graded, because they are neither folders nor archives", self.loose_files, None))
                     @if let Some(class) = class {
                         (render_students(records))
                         details { summary { "Submissions, with the points from the tests" } (submissions) }
@@ -73,6 +77,22 @@ impl Overview<'_> {
             }
         };
         page.into_string()
+    }
+
+    /// Renders the notices, unless there are none.
+    fn render_open_questions(&self) -> Markup {
+        let notices = notices(self.rows, self.records);
+        let hints =
+            describe_missing_imports(self.records).into_iter().chain([self.accept_hint.to_owned()]);
+        html! {
+            @if !notices.is_empty() {
+                h2 { "Open questions" }
+                @for hint in hints { p.advice { (strip_control_characters(&hint)) } }
+                @for Notice { topic, items } in &notices {
+                    (render_notice(topic.heading(), items, Some(topic.closing_step())))
+                }
+            }
+        }
     }
 
     /// Renders a histogram of the students' final points, or else of the submissions' points.
@@ -98,7 +118,7 @@ pub(super) fn is_overview(text: &str) -> bool {
 fn row_style(state: State) -> Option<&'static str> {
     match state {
         State::Graded => None,
-        State::NothingToGrade | State::GradingFailed => Some("needs-decision"),
+        State::NothingToGrade | State::GradingFailed => Some(NEEDS_DECISION_STYLE),
         State::NotYetGraded | State::Superseded => Some("inactive"),
     }
 }
@@ -107,14 +127,15 @@ fn render_list(items: &[String]) -> Markup {
     html! { ul { @for item in items { li { (strip_control_characters(item)) } } } }
 }
 
-/// Renders a list with a heading, unless it is empty.
-fn render_notice(heading: &str, items: &[String]) -> Markup {
+/// Renders a list with a heading and the step that settles its items, unless it is empty.
+fn render_notice(heading: &str, items: &[String], step: Option<&str>) -> Markup {
+    let body = html! { (render_list(items)) @if let Some(step) = step { p.advice { "Fix: " (step) "." } } };
     html! {
         // Collapse a long list, because it would push the rest of the page out of view.
         @if items.len() > LISTED_NAMES_MAX {
-            details { summary { (heading) ": " (items.len()) } (render_list(items)) }
+            details { summary { (heading) ": " (items.len()) } (body) }
         } @else if !items.is_empty() {
-            h3 { (heading) ": " (items.len()) } (render_list(items))
+            h3 { (heading) ": " (items.len()) } (body)
         }
     }
 }
@@ -126,11 +147,12 @@ fn render_filter() -> Markup {
 
 /// Renders the main table, with the final points of each student.
 fn render_students(records: &[StudentRecord<'_>]) -> Markup {
-    let style = |index: usize| match records[index].hand_in() {
-        _ if records[index].score.points.is_some() => None,
-        HandIn::One(_, row) => row_style(row.state),
-        HandIn::Nothing => row_style(State::NotYetGraded),
-        HandIn::NotFound | HandIn::LooseFiles | HandIn::Several => row_style(State::GradingFailed),
+    let style = |index: usize| match (&records[index], records[index].hand_in()) {
+        (record, _) if record.can_be_imported() => None,
+        (record, _) if record.is_held_back() => Some(NEEDS_DECISION_STYLE),
+        (_, HandIn::One(_, row)) => row_style(row.state),
+        (_, HandIn::Nothing) => row_style(State::NotYetGraded),
+        (_, HandIn::NotFound | HandIn::LooseFiles | HandIn::Several) => Some(NEEDS_DECISION_STYLE),
     };
     let [workbook, ..] = STUDENT_TABLES;
     html! {

@@ -7,14 +7,20 @@ use runner::output::{print_line, print_note};
 
 use super::{
     columns,
+    edits::{TABLE_HASHES, read_table_hashes, with_hash},
     options::Batch,
     out_folder::{OVERVIEW, STUDENT_TABLES, SUMMARY_CSV, lock_shared_files},
+    outdated::move_edited_tables,
     page::Overview,
     platform::is_marked_late,
+    questions::{Notice, describe_missing_imports, notices},
     row::{State, SubmissionRow, count_in_state},
     student_pages::write_pages,
 };
-use crate::{invocation::LATE_PENALTY_UNUSED, print_warnings, sandbox::ISOLATION_NOTE_PREFIX};
+use crate::{
+    files::hash, invocation::LATE_PENALTY_UNUSED, print_warnings, sandbox::ISOLATION_NOTE_PREFIX,
+    text::strip_control_characters,
+};
 
 /// Describes how many submissions are graded so far.
 pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
@@ -31,8 +37,7 @@ pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
     text
 }
 
-/// Returns the warnings about settings without effect, gaps in the sandbox, withheld scores, and
-/// points that the machine may have cost.
+/// Returns the warnings about settings without effect and gaps in the sandbox.
 fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
     let mut warnings =
         rows.iter().flat_map(|row| &row.grade.policy_warnings).unique().cloned().collect_vec();
@@ -43,13 +48,6 @@ fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
         let late = if late.is_empty() { late } else { format!("; marked as late: {late}") };
         warnings.push(format!("{LATE_PENALTY_UNUSED}{late}"));
     }
-    let withheld =
-        rows.iter().filter(|row| row.state == State::NothingToGrade && row.build == "failed");
-    warnings.extend(withheld.map(|row| format!("{}: {}", row.name, row.findings_for_staff())));
-    warnings.extend(rows.iter().filter_map(|row| {
-        let (name, first) = (&row.name, row.grade.possible_machine_faults.first()?);
-        Some(format!("{name}: {first}; repeat this command to grade the submission again"))
-    }));
     warnings
 }
 
@@ -69,24 +67,45 @@ pub(super) fn update(batch: &Batch, rows: &[SubmissionRow], graded: usize) -> io
 
 /// Writes the pages, the tables and `index.html`. `only` limits the pages as in [`write_pages`].
 fn write(batch: &Batch, rows: &[SubmissionRow], only: Option<usize>) -> io::Result<()> {
-    let save = |name: &str, bytes: &[u8]| batch.write_staff_file(&batch.out.join(name), bytes);
     let class = batch.class.as_ref();
     let records = &class.map(|class| class.student_records(rows)).unwrap_or_default();
     write_pages(batch, rows, records, only)?;
-    save(SUMMARY_CSV, &columns::submission_table(rows, false).csv()?)?;
+    let mut tables = vec![(SUMMARY_CSV, columns::submission_table(rows, false).csv()?)];
     if class.is_some() {
         let ([workbook, csv, import], table) =
             (STUDENT_TABLES, columns::student_table(records, false));
-        save(workbook, &table.to_xlsx().map_err(io::Error::other)?)?;
-        save(csv, &table.csv()?)?;
-        // Moodle erases a grade if it imports an empty cell.
-        let with_points = records.iter().filter(|one| one.score.points.is_some());
-        save(import, &columns::student_table(with_points, false).csv()?)?;
+        let settled = records.iter().filter(|one| one.can_be_imported());
+        tables.extend([
+            (workbook, table.to_xlsx().map_err(io::Error::other)?),
+            (csv, table.csv()?),
+            (import, columns::student_table(settled, false).csv()?),
+        ]);
     }
-    let (Batch { assignment, loose_files, .. }, warnings) =
+    let save = |name: &str, bytes: &[u8]| batch.write_staff_file(&batch.out.join(name), bytes);
+    // Staff may edit a table while the class is being graded.
+    move_edited_tables(batch)?;
+    let mut hashes = read_table_hashes(&batch.out);
+    for (name, bytes) in tables {
+        save(name, &bytes)?;
+        hashes.insert(name.to_owned(), hash(bytes));
+    }
+    save(TABLE_HASHES, &serde_json::to_vec(&hashes)?)?;
+    let (Batch { assignment, accept_hint, loose_files, .. }, warnings) =
         (batch, &warnings_for_staff(batch, rows));
-    let overview = Overview { assignment, rows, class, records, loose_files, warnings };
-    save(OVERVIEW, overview.render().as_bytes())
+    let overview =
+        Overview { assignment, accept_hint, rows, class, records, loose_files, warnings };
+    save(OVERVIEW, &with_hash(overview.render().as_bytes()))
+}
+
+/// Prints the notices, and the students who are missing from the import file because of them.
+fn print_open_questions(batch: &Batch, rows: &[SubmissionRow]) {
+    let records = batch.class.as_ref().map(|class| class.student_records(rows)).unwrap_or_default();
+    let mut lines = notices(rows, &records).iter().map(Notice::to_text).collect_vec();
+    if !lines.is_empty() {
+        lines.push(batch.accept_hint.clone());
+    }
+    lines.extend(describe_missing_imports(&records));
+    lines.iter().for_each(|line| print_note(&strip_control_characters(line)));
 }
 
 /// Writes the final results, including what other machines have graded meanwhile, and prints a
@@ -103,8 +122,7 @@ pub(super) fn write_final_summary(
     write(batch, rows, None)?;
     drop(lock);
     print_warnings(&warnings_for_staff(batch, rows));
-    let notices = batch.class.iter().flat_map(|one| one.notices(rows, &one.student_records(rows)));
-    notices.for_each(|notice| print_note(&notice.to_line()));
+    print_open_questions(batch, rows);
     let ours = batch.submissions.iter().filter(|submission| submission.ours).count();
     let (progress, index) = (describe_progress(rows), batch.out.join(OVERVIEW));
     print_line(&format!(

@@ -3,9 +3,10 @@
 use itertools::Itertools;
 
 use super::{
-    child::{LOG_FILE, current_grade},
+    child::{LOG_FILE, current_grade, is_final},
     options::Batch,
     out_folder::GRADED_FOLDER,
+    questions::{Question, Topic},
 };
 use crate::{
     build::first_error,
@@ -58,6 +59,10 @@ pub(super) struct SubmissionRow {
     pub(super) totals: Totals,
     /// The indexes of the submission's students in the class list.
     pub(super) students: Vec<usize>,
+    /// Why the submission has no student, if there is a class list and it has none.
+    unmatched_reason: Option<String>,
+    /// Whether staff have overridden the points of all its students, for its present files.
+    is_overridden: bool,
 }
 
 impl SubmissionRow {
@@ -68,8 +73,14 @@ impl SubmissionRow {
         if class.is_some_and(|class| class.is_superseded(index)) {
             return Self { name, state: State::Superseded, ..Self::default() };
         }
-        let students = class.map(|class| class.students_of(index).to_vec()).unwrap_or_default();
-        Self { students, ..Self::new(name, current_grade(batch, submission)) }
+        let row = Self::new(name, current_grade(batch, submission));
+        let Some(class) = class else { return row };
+        Self {
+            students: class.students_of(index).to_vec(),
+            unmatched_reason: class.unmatched_reason(index).map(str::to_owned),
+            is_overridden: class.is_overridden(index),
+            ..row
+        }
     }
 
     pub(super) fn new(name: String, grade: Option<Grade>) -> Self {
@@ -87,7 +98,7 @@ impl SubmissionRow {
             false => State::NotYetGraded,
         };
         let (reason, totals) = (reason.to_owned(), grade.totals());
-        Self { name, state, reason, build, totals, grade, students: Vec::new() }
+        Self { name, state, reason, build, totals, grade, ..Self::default() }
     }
 
     /// Returns whether grading finished, with or without a score.
@@ -100,9 +111,44 @@ impl SubmissionRow {
         self.state == State::Graded
     }
 
-    /// Returns whether the submission counts, but its grading has not finished.
+    /// Returns whether the submission counts, and has no report or one that may be replaced by a
+    /// better one. Overridden points do not depend on the machine's possible faults.
+    pub(super) fn needs_grading(&self) -> bool {
+        let is_done = is_final(&self.grade) || self.is_finished() && self.is_overridden;
+        self.state != State::Superseded && !is_done
+    }
+
+    /// Returns whether somebody's points still depend on grading the submission again.
     pub(super) fn is_pending(&self) -> bool {
-        matches!(self.state, State::GradingFailed | State::NotYetGraded)
+        !self.is_overridden && (self.state == State::GradingFailed || self.needs_grading())
+    }
+
+    /// Returns the open questions about the submission, which are those of each of its students.
+    pub(super) fn open_questions(&self) -> Vec<Question> {
+        let lost_points = self.totals.points < self.totals.points_max;
+        let first = |topic, texts: &[String]| {
+            texts.first().map(|text| Question::new(topic, text).costly_if(lost_points))
+        };
+        let mut all = match self.state {
+            State::Graded => [
+                first(Topic::PossibleMachineFault, &self.grade.possible_machine_faults),
+                first(Topic::UnopenedArchive, &self.grade.unopened_archives),
+            ]
+            .into_iter()
+            .flatten()
+            .collect(),
+            State::NothingToGrade => {
+                // A failed build has no score only for a reason that the findings give.
+                let has_errors = matches!(self.grade.build, BuildOutcome::Failed(_));
+                let why = if has_errors { self.findings_for_staff() } else { self.reason.clone() };
+                vec![Question::new(Topic::NothingToGrade, why)]
+            }
+            State::GradingFailed => vec![Question::new(Topic::GradingFailed, &self.reason)],
+            State::NotYetGraded => vec![Question::new(Topic::NotYetGraded, "")],
+            State::Superseded => Vec::new(),
+        };
+        all.extend(self.unmatched_reason.iter().map(|why| Question::new(Topic::NoStudent, why)));
+        all
     }
 
     /// Returns the path of the submission's page, relative to the summary.

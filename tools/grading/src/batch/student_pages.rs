@@ -5,6 +5,7 @@ use std::{collections::HashSet, fs, io, path::Path};
 
 use super::{
     class::{HandIn, StudentRecord},
+    edits::with_hash,
     options::Batch,
     out_folder::{STUDENT_PAGES_FOLDER, entries_of, is_our_file},
     row::{State, SubmissionRow},
@@ -70,5 +71,5 @@ fn render_student_page(batch: &Batch, record: &StudentRecord<'_>) -> Vec<u8> {
 
 fn write_page(file: &Path, page: &[u8]) -> io::Result<()> {
     file.parent().map_or(Ok(()), fs::create_dir_all)?;
-    replace(file, page)
+    replace(file, &with_hash(page))
 }

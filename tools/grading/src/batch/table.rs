@@ -3,10 +3,12 @@
 
 use std::io;
 
+use itertools::Itertools;
 use maud::{Markup, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rust_xlsxwriter::{Workbook, XlsxError};
 
+use super::class::with_plain_latin_letters;
 use crate::{
     final_score::round_to_hundredths,
     text::{escape_formula, strip_control_characters},
@@ -44,12 +46,18 @@ pub(super) fn text_cell(text: impl Into<String>) -> Cell {
 pub(super) struct Table {
     headings: Vec<String>,
     rows: Vec<Vec<Cell>>,
+    /// Texts that are not shown, but by which the page's filter finds each row. May be empty.
+    pub(super) keywords: Vec<String>,
 }
 
 impl Table {
     /// Creates a table with the given number of rows and no columns.
     pub(super) fn new(rows: usize) -> Self {
-        Self { headings: Vec::new(), rows: (0..rows).map(|_| Vec::new()).collect() }
+        Self {
+            headings: Vec::new(),
+            rows: (0..rows).map(|_| Vec::new()).collect(),
+            keywords: Vec::new(),
+        }
     }
 
     /// Appends a column.
@@ -99,6 +107,17 @@ impl Table {
         workbook.save_to_buffer()
     }
 
+    /// Returns a row's keywords, and those of its texts that contain letters such as `ł`, in the
+    /// form that can be typed on any keyboard.
+    fn keywords_of(&self, row: usize) -> Option<String> {
+        let texts = self.rows[row].iter().filter_map(|cell| match cell {
+            Cell::Text(text) | Cell::Link(text, _) if !text.is_ascii() => Some(text),
+            _ => None,
+        });
+        let all = with_plain_latin_letters(&texts.chain(self.keywords.get(row)).join(" "));
+        Some(strip_control_characters(all.trim())).filter(|all| !all.is_empty())
+    }
+
     /// Renders the table as HTML. `class` maps a row's index to its CSS class.
     pub(super) fn html(&self, id: &str, class: impl Fn(usize) -> Option<&'static str>) -> Markup {
         let heading_class = |column: usize| self.rows.iter().find_map(|row| row[column].class());
@@ -107,7 +126,7 @@ impl Table {
                 thead { tr { @for (column, heading) in self.headings.iter().enumerate() {
                     th scope="col" class=[heading_class(column)] { button { (heading) } }
                 } } }
-                tbody { @for (index, row) in self.rows.iter().enumerate() { tr class=[class(index)] { @for cell in row {
+                tbody { @for (index, row) in self.rows.iter().enumerate() { tr class=[class(index)] data-keywords=[self.keywords_of(index)] { @for cell in row {
                     td class=[cell.class()] { @match cell {
                         Cell::Text(text) => (strip_control_characters(text)),
                         Cell::Link(text, file) => { a href=(utf8_percent_encode(file, ESCAPED_IN_LINKS)) { (strip_control_characters(text)) } }

@@ -27,6 +27,7 @@ mod class;
 mod generated;
 mod out_folder;
 mod page;
+mod questions;
 
 /// A shell script that replaces `lab grade`. It logs its invocation, and then succeeds, fails or
 /// hangs, depending on the end of the submission's name.
@@ -80,7 +81,7 @@ impl Fixture {
             fs::write(stage.path(name), serde_json::to_vec(&grade).expect("JSON"))
                 .expect("written");
         }
-        fs::write(stage.path("policy.toml"), "a").expect("written");
+        fs::write(stage.path("policy.toml"), "").expect("written");
         stage.write_fake_grader_script();
         stage
     }
@@ -326,6 +327,49 @@ fn bad_options_are_refused() {
     for shard in ["0/1", "1", "a/b", ""] {
         assert!(shard.parse::<options::BatchShare>().is_err(), "{shard}");
     }
+}
+
+#[test]
+fn an_invalid_policy_or_class_list_is_refused_before_anything_is_written() {
+    let stage = Fixture::new(&["ada"]);
+    for (list, policy, complaint) in [
+        ("name\nAda", "late.percent = -10", "percent must be from 0 to 100"),
+        ("name\nAda", "late.percent = 1000", "percent must be from 0 to 100"),
+        ("name\nAda", "late.percent = nan", "percent must be from 0 to 100"),
+        ("name\nAda", "late.percent = '10'", "expected a number"),
+        ("name\nAda", "late.per_cent = 10", "unknown field `per_cent`"),
+        ("name\nAda", "limits.total_seconds = -1", "total_seconds must be"),
+        ("name,late\nAda,x", "", "x is not a number"),
+    ] {
+        let options = stage.options_with_class(list);
+        fs::write(stage.path("policy.toml"), policy).expect("written");
+        for lab in [options.lab.clone(), Vec::new()] {
+            let class = options.class.clone();
+            let why = Fixture::error_for_options(&Options { lab, class, ..stage.options("1/1") });
+            assert!(why.contains(complaint) && !stage.path("out").exists(), "{policy}: {why}");
+        }
+    }
+    // Without --lab, the submissions decide the edition.
+    fs::write(stage.path("policy.toml"), "part.3C.points = 5").expect("written");
+    assert!(options::Batch::new(&Options { lab: Vec::new(), ..stage.options("1/1") }).is_ok());
+}
+
+#[test]
+fn no_private_path_may_be_in_a_folder_that_submissions_can_read() {
+    let stage = Fixture::new(&["ada"]);
+    let good = || Options { allow_missing_sandbox: false, ..stage.options("1/1") };
+    let exposed = PathBuf::from("/usr/missing/course");
+    let assert_refused = |options, argument: &str| {
+        let why = Fixture::error_for_options(&options);
+        assert!(why.starts_with(argument) && why.contains("submission may read /usr;"), "{why}");
+        assert!(!stage.path("out").exists());
+    };
+    assert_refused(Options { submissions: "/usr".into(), ..good() }, "SUBMISSIONS");
+    assert_refused(Options { out: exposed.clone(), ..good() }, "--out");
+    assert_refused(Options { cache: Some(exposed.clone()), ..good() }, "--cache");
+    assert_refused(Options { class: Some(exposed), ..good() }, "--class");
+    std::os::unix::fs::symlink("/usr/bin", stage.path("in/bob")).expect("a link");
+    assert_refused(good(), "the submission");
 }
 
 /// Uploaded archives are graded as they are, and moving the policy causes no regrading.

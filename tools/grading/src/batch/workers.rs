@@ -56,7 +56,7 @@ pub(super) async fn grade_remaining_submissions(
     let is_ours =
         |&one: &usize| batch.submissions[one].ours && rows[one].state != State::Superseded;
     let ours = || (0..rows.len()).filter(is_ours);
-    let left: VecDeque<usize> = ours().filter(|&one| !child::is_final(&rows[one].grade)).collect();
+    let left: VecDeque<usize> = ours().filter(|&one| rows[one].needs_grading()).collect();
     if !left.is_empty() {
         batch.require_sandbox()?;
     }

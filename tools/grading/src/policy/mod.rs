@@ -127,9 +127,19 @@ impl PolicySource {
         Ok(self.parse()?.labs.into_iter().flatten().map(toml::Spanned::into_inner).collect())
     }
 
-    /// Like [`PolicySource::scope`], but treats a malformed file as empty.
-    pub(super) fn scope_even_if_malformed(&self, names: &[String]) -> Result<Scope> {
-        Scope::new(self, &self.parse().unwrap_or_default(), names, &[])
+    /// Plans the graded tests before any submission is known. If neither `names` nor the policy
+    /// names a lab, each submission decides, so the policy must be valid for at least one lab.
+    ///
+    /// # Errors
+    /// Fails if the policy is invalid for every submission.
+    pub(super) fn plan_for_any_submission(
+        &self,
+        all: &[TestCase],
+        names: &[String],
+    ) -> Result<Policy> {
+        self.plan(all, names, &[]).or_else(|error| {
+            Lab::ALL.into_iter().find_map(|lab| self.plan(all, names, &[lab]).ok()).ok_or(error)
+        })
     }
 
     /// Plans the graded tests among `all`. The other arguments are those of [`PolicySource::scope`].

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Result, anyhow, bail};
 
 use super::{HIDDEN_SEEDS_ENV_VAR, PolicySource, file};
-use crate::sandbox::world_readable_folder;
+use crate::private_paths::exposing_folder;
 
 /// The size limit of the seed file, enough for over a million seeds.
 const BYTES_MAX: u64 = 16_000_000;
@@ -57,7 +57,8 @@ impl Seeds {
 
 /// Reads the hidden seeds from a file. Fails if the file is in a folder that submissions can read.
 fn read_hidden_seeds_file(path: &Path) -> Result<Vec<u64>> {
-    if let Some(folder) = world_readable_folder(path) {
+    if let Some(folder) = exposing_folder(path) {
+        let folder = folder.display();
         let advice = "move the seeds elsewhere, such as into a folder of your own";
         bail!(
             "the file with the hidden seeds is not secret, because every submission may read \

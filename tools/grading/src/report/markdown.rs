@@ -4,7 +4,7 @@ use super::describe;
 use crate::{
     result::{BuildOutcome, Grade, Status, TestGrade},
     summary::Totals,
-    text::format_points,
+    text::{format_points, format_points_with_noun},
 };
 
 /// The maximum number of lines shown for a failed run.
@@ -16,9 +16,8 @@ const CHARACTERS_TO_ESCAPE: [char; 14] =
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let totals = grade.totals();
-    let (got, of) = (format_points(totals.points), format_points(totals.points_max));
-    let score =
-        if grade.lacks_sources() { "not graded".into() } else { format!("{got} of {of} points") };
+    let (got, of) = (format_points(totals.points), format_points_with_noun(totals.points_max));
+    let score = if grade.lacks_sources() { "not graded".into() } else { format!("{got} of {of}") };
     let mut text = format!("# {}: {score}\n\n", escape_markdown(&grade.submission));
     if !grade.finished {
         text += "Not finished: the tests without a result have not been run yet, or must be run again.\n\n";
@@ -61,10 +60,10 @@ fn format_totals_row(
 }
 
 fn format_test(test: &TestGrade) -> String {
-    let (got, of) = (format_points(test.points), format_points(test.points_max));
+    let (got, of) = (format_points(test.points), format_points_with_noun(test.points_max));
     let text = describe::shortened_test_report(test, LINES_MAX);
     format!(
-        "\n## {} ({}): {got} of {of} points\n\n{}",
+        "\n## {} ({}): {got} of {of}\n\n{}",
         escape_markdown(&test.name),
         test.part,
         fenced_code_block(&text)

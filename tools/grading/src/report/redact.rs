@@ -28,6 +28,7 @@ pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
     shown.look_at.clear();
     shown.findings.clear();
     shown.possible_machine_faults.clear();
+    shown.unopened_archives.clear();
     shown.policy_warnings.clear();
     shown.own_lines.clear();
     // Remove the notes about gaps in the sandbox, because they would invite students to exploit

@@ -199,7 +199,7 @@ pub(super) const ISOLATION_NOTE_PREFIX: &str = "isolation: ";
 /// memory and forge results. `/etc` is limited to what the loader and the compiler need, because a
 /// build running as root could read all the rest. Homebrew's programs need its own loader and
 /// libraries, but not its folders for settings and data.
-const READABLE_SYSTEM_PATHS: [&str; 22] = [
+pub(super) const READABLE_SYSTEM_PATHS: [&str; 22] = [
     "/bin",
     "/etc/alternatives",
     "/etc/group",

@@ -39,6 +39,20 @@ fn record_runs(sheet: &mut ScoreSheet, index: usize, runs: &str) {
 }
 
 #[test]
+fn a_skipped_check_is_reported_once_and_costs_no_points() {
+    let (mut sheet, _folder) = sheet_for("labs = ['2A']\ndefaults.runs = 2");
+    for (index, note, hidden) in
+        [(0, "one", false), (0, "two", false), (1, "one", false), (2, "secret", true)]
+    {
+        sheet.record_run(index, RunGrade { unchecked: Some(note.to_owned()), hidden, ..run('+') });
+    }
+    let first = "TestInitialElection2A: a check was skipped, which costs no points: one";
+    let Grade { notes, findings, tests, .. } = &sheet.grade;
+    assert_eq!((&notes[..], tests[0].points), (&[first.to_owned()][..], 1.0));
+    assert!(findings.len() == 2 && findings[1].ends_with("secret"), "{findings:?}");
+}
+
+#[test]
 fn a_test_that_is_cut_short_is_scored_on_its_runs() {
     for (rule, runs, points) in [
         ("all", "++", Some(1.0)),

@@ -132,6 +132,8 @@ pub(crate) struct UnpackedArchive {
     pub(crate) folder: TempDir,
     /// Notes for the report about the entries that were left out.
     pub(crate) notes: Vec<String>,
+    /// A note for each archive beside this one that cannot be opened.
+    pub(crate) unopened_neighbours: Vec<String>,
 }
 
 impl UnpackedArchive {
@@ -163,7 +165,7 @@ pub(crate) fn unpack(archive: &Path) -> Result<UnpackedArchive> {
     };
     result.map_err(|error| anyhow!("the archive cannot be unpacked: {error}"))?;
     let notes = Vec::from_iter(unpacked.describe_omitted_entries());
-    Ok(UnpackedArchive { folder, notes })
+    Ok(UnpackedArchive { folder, notes, unopened_neighbours: Vec::new() })
 }
 
 /// Returns the error for an archive that exceeds a limit.

@@ -114,15 +114,13 @@ pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<UnpackedArchive>
     if unpacked.len() > 1 || has_sources {
         unpacked.retain(|folder| has_code(folder.path()));
     }
-    Ok(unpacked.into_iter().exactly_one().ok())
+    let only = unpacked.into_iter().exactly_one().ok();
+    Ok(only.map(|one| UnpackedArchive { unopened_neighbours: unopened_archive_notes(dir), ..one }))
 }
 
-/// Returns a note for each archive beside the sources that cannot be opened. It may be unrelated,
-/// such as a large archive of logs, so it does not keep the sources from being graded.
+/// Returns a note for each archive in `dir` that cannot be opened. It may be unrelated, such as a
+/// large archive of logs, so it does not keep the code beside it from being graded.
 pub(super) fn unopened_archive_notes(dir: &Path) -> Vec<String> {
-    if !has_code(dir) {
-        return Vec::new();
-    }
     let unsupported = find_archives_beside_sources(dir, Support::Unreadable).into_iter();
     let unsupported =
         unsupported.map(|path| (path, "only zip and tar archives can be opened".to_owned()));
@@ -198,7 +196,8 @@ fn source_hashes(dir: &Path) -> HashSet<Vec<u8>> {
     hashes
 }
 
-fn has_code(dir: &Path) -> bool {
+/// Returns whether `dir` has sources, apart from those in archives.
+pub(super) fn has_code(dir: &Path) -> bool {
     !find_workspaces(dir).is_empty() || !find_loose_sources(dir).is_empty()
 }
 

@@ -63,6 +63,8 @@ pub(super) struct Submission {
     pub(super) build_risks: Vec<BuildRisk>,
     /// The earlier labs for which our solution takes the place of the student's.
     pub(super) replaced_labs: Vec<ReplacedLab>,
+    /// A note for each archive beside the sources that cannot be opened.
+    pub(super) unopened_archives: Vec<String>,
     /// Notes for the report.
     pub(super) notes: Vec<String>,
 }
@@ -84,8 +86,12 @@ impl Submission {
             given: Vec::new(),
             build_risks: Vec::new(),
             replaced_labs: Vec::new(),
-            notes: locate::unopened_archive_notes(dir),
+            unopened_archives: Vec::new(),
+            notes: Vec::new(),
         };
+        if locate::has_code(dir) {
+            found.unopened_archives = locate::unopened_archive_notes(dir);
+        }
         found.present = found.labs_with_sources();
         found
     }

@@ -174,10 +174,16 @@ fn an_archive_with_other_sources_is_a_conflict() {
     assert_eq!(conflict(library, "tools/grading/given.tar", new), None);
     let damaged = folder(&[new, ("logs.zip", "PK")]);
     assert!(unpack_inner_archive(damaged.path()).is_ok_and(|inner| inner.is_none()));
-    let notes = Submission::find(damaged.path()).notes;
+    let notes = Submission::find(damaged.path()).unopened_archives;
     assert!(notes[0].starts_with("logs.zip: ignored, because it cannot be opened"), "{notes:?}");
-    let notes = Submission::find(folder(&[new, ("new.7z", "")]).path()).notes;
+    let notes = Submission::find(folder(&[new, ("new.7z", "")]).path()).unopened_archives;
     assert_eq!(notes, ["new.7z: ignored, because only zip and tar archives can be opened"]);
+    // The only archive that can be opened may be the older one.
+    let both = folder(&[("new.7z", "")]);
+    let mut tar = tar::Builder::new(fs::File::create(both.path().join("old.tar")).expect("made"));
+    tar.append_dir_all(".", folder(&[new]).path()).and_then(|()| tar.finish()).expect("packed");
+    let old = unpack_inner_archive(both.path()).expect("it can be opened").expect("it has code");
+    assert_eq!(old.unopened_neighbours, notes);
 }
 
 #[test]

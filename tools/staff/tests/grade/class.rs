@@ -79,11 +79,7 @@ const EXPECTED_GRADES: [(&str, f64, &str); 17] = [
     ("Fay van der Berg", 20.0, COPIED_SOLUTION_WARNING),
     ("Gus", 20.0, COPIED_SOLUTION_WARNING),
     ("Ida", 0.0, "there are several archives, so hand in only one of them: new.zip, old.zip"),
-    (
-        "Jon",
-        0.0,
-        "this archive format is not supported; ask the student for a zip or tar.gz archive",
-    ),
+    ("Jon", 0.0, "this archive format is not supported; a zip or tar.gz archive is needed"),
     ("Kim", 0.0, "raft/src/lib.rs:"),
     ("Lea", 0.0, "there is no src in raft"),
     ("Max", 0.0, "the folder Raft must be called raft"),
@@ -190,6 +186,7 @@ fn write_all_submissions(all: &Path, scratch: &Path) {
     write_modified_solution(&place("Cyd"), "lib.rs", make, &format!("{log}\n        {make}"));
     let handout = Handout::new(&workspace(), &HandoutScope::blank(Lab::RAFT)).expect("a handout");
     handout.write(&place("Dan")).expect("it is empty");
+    write(&place("Dan").join("solution.zip"), &zip_folder(scratch)[..1000]);
     write(&place("Eva_17_assignsubmission_file").join("raft.zip"), &zip_folder(scratch));
     write(&all.join("Fay van der Berg.tar.gz"), &tar_folder(&scratch.join("raft")));
     let sources = place("Gus").join("raft/src");
@@ -270,8 +267,7 @@ fn every_student_in_a_class_gets_the_expected_points_and_explanation() {
     fs::create_dir(&all).expect("a folder can be made");
     write_all_submissions(&all, &rig.root().join("packed"));
     let output = run_grade_all(&rig);
-    // The exit code is 1, because Jon's archive cannot be opened and staff must deal with it.
-    assert_eq!(output.status.code(), Some(1), "{}", stdout_and_stderr(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
     let summary = read_csv_by_first_column(&rig.reports_folder().join("summary.csv"));
     assert_eq!(summary.len(), EXPECTED_GRADES.len(), "{}", stdout_and_stderr(&output));
     let index =
@@ -289,9 +285,7 @@ fn every_student_in_a_class_gets_the_expected_points_and_explanation() {
             reason.is_empty() || to_look_at.contains(&format!("<li>{name}<ul>")),
             "{name}: {to_look_at}"
         );
-        if name != "Jon" {
-            check_student_page(&rig, name, points);
-        }
+        check_student_page(&rig, name, points);
     }
     assert!(
         to_look_at.contains(" of the lines that the student wrote are also in Zoë"),
@@ -303,6 +297,10 @@ fn every_student_in_a_class_gets_the_expected_points_and_explanation() {
         Ok(18.0),
         "one late day must cost 2 points: {grades:#?}"
     );
+    let import = read_csv_by_first_column(&rig.reports_folder().join("grades-for-import.csv"));
+    // Dan's blank sources lie beside an archive that may contain his solution.
+    assert!(import.contains_key("Ann") && !import.contains_key("Dan"), "{import:#?}");
+    assert!(index.contains("<li>Dan (solution.zip: ignored, because it cannot be"), "{index}");
     let mut check = Command::new(test_support::lab_program_path());
     let checked =
         check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
@@ -338,7 +336,7 @@ fn check_student_page(rig: &GradingFixture, name: &str, points: Option<f64>) {
         "Fay van der Berg" => assert_shows("my raft/src was used as raft/src"),
         "Gus" => assert_shows("raft/src/src was used as raft/src"),
         "Ida" | "Nia" => assert_shows("hand in only one of them"),
-        "Kim" | "Lea" | "Max" | "Oda" | "Pia" => {
+        "Jon" | "Kim" | "Lea" | "Max" | "Oda" | "Pia" => {
             assert_shows("Your submission could not be graded");
         }
         _ => assert!(!page.contains("<h2>Notes</h2>"), "{name}: {page}"),

@@ -155,7 +155,7 @@ fn a_run_that_is_killed_twice_is_flagged_and_graded_again() {
     kill_run(&grader, &rig, "sleep", &second);
     wait_until("the run is repeated", || is_process_running(&second));
     kill_run(&grader, &rig, "sleep", &second);
-    assert_eq!(grader.wait().expect("the test owns it").code(), Some(0));
+    assert_eq!(grader.wait().expect("the test owns it").code(), Some(1));
     for report in ["summary.csv", "index.html"] {
         let text = fs::read_to_string(rig.reports_folder().join(report)).expect("it was written");
         let flag = "the machine may be at fault: a process of the run was killed by SIGKILL";

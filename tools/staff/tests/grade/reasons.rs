@@ -8,7 +8,8 @@ use serde_json::Value;
 use staff::handout::{Handout, HandoutScope};
 
 use crate::fixture::{
-    GradingFixture, copy_folder, grade_notes_text, graded_tests, points, workspace,
+    GradingFixture, copy_folder, grade_notes_text, graded_tests, points, single_run_policy,
+    workspace,
 };
 
 const POLICY: &str = r#"
@@ -191,6 +192,25 @@ fn warnings_cost_points_only_under_a_strict_policy() {
             page.contains("a majority is 2") && page.contains("SEED=1 ARGS=--strict"),
             "{page}"
         );
+    }
+}
+
+/// The only seed also runs in isolation, where messages cannot be read. Its result must not hide
+/// the note of the run in one process.
+#[test]
+fn a_skipped_check_is_reported_and_costs_no_points() {
+    let policy = single_run_policy("2", &["TestInitialElection2A"]);
+    let rig = GradingFixture::empty().with_policy(&policy);
+    copy_folder(
+        &workspace().join("tests/solutions/classic-raft/src"),
+        &rig.submission_folder().join("raft/src"),
+    );
+    let field = "    prev_log_index: Index,\n";
+    rig.patch("raft/src/replication.rs", field, &format!("#[serde(rename = \"before\")]{field}"));
+    let grade = rig.grade_with_command(&mut rig.command_with_default_options());
+    assert_eq!(points(&grade), 1.0, "{grade:#}");
+    for text in [grade_notes_text(&grade), grade["look_at"].to_string()] {
+        assert_eq!(text.matches("Not recognised: prev_log_index").count(), 1, "{grade:#}");
     }
 }
 

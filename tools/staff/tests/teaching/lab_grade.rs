@@ -41,6 +41,52 @@ fn grade_all_refuses_invalid_arguments() {
 }
 
 #[test]
+fn grade_accept_needs_the_assignment() {
+    assert_refused(&["grade-accept", "--class", "list.csv", "Ada", "18", "ill"], "--lab <LAB>");
+}
+
+#[test]
+fn grade_refuses_private_paths_that_submissions_can_read() {
+    for (arguments, refused) in [
+        (["--submission=in/ada", "--out=/usr/missing/out", "--cache=cache"], "--out"),
+        (["--submission=in/ada", "--out=out", "--cache=/usr/missing/cache"], "--cache"),
+        (["--submission=/usr/bin", "--out=out", "--cache=cache"], "--submission"),
+    ] {
+        let output = run_lab_in_temporary_folder(&[&["grade"], &arguments[..]].concat());
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{text}");
+        assert!(text.contains(refused) && text.contains("submission may read /usr;"), "{text}");
+    }
+}
+
+/// A student's upload of the wrong kind is a question for staff, and not a fault of the machine.
+#[test]
+fn an_upload_that_cannot_be_opened_has_a_notice_and_does_not_fail_the_batch() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| folder.path().join(name);
+    fs::create_dir(path("in")).expect("made");
+    for (name, text) in [("in/ada_1_5_lab.rar", "Rar!"), ("in/bob_2_6_lib.rs", "fn main() {}")] {
+        fs::write(path(name), text).expect("written");
+    }
+    fs::write(path("list.csv"), "name\nAda\nBob\n").expect("written");
+    let mut command = Command::new(test_support::lab_program_path());
+    command.args(["grade-all", "in", "--out=out", "--lab=2026-3A", "--class=list.csv"]);
+    let output = command.args(options_for_no_build(folder.path())).current_dir(path("")).output();
+    let output = output.expect("lab can be started");
+    let text = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(0), "{text}");
+    test_support::assert_contains_all(
+        &text,
+        &[
+            "nothing to grade: Ada (this archive format is not supported",
+            "Bob (neither a folder nor a zip or tar archive)\n  fix: repack",
+            "`lab grade-accept --class list.csv --lab 2026-3A STUDENT POINTS REASON`",
+            "left out of grades-for-import.csv until their questions are closed: Ada; Bob\n",
+        ],
+    );
+}
+
+#[test]
 fn grade_step_refuses_invalid_arguments() {
     assert_refused(&["grade-step", "--out", "empty", "--part", "2A"], "lab grade");
     assert_refused(&["grade-step", "--part", "2A"], "--out");
@@ -127,8 +173,9 @@ fn points_from_grade_accept_appear_on_the_student_page() {
     let folder = tempfile::tempdir().expect("a folder");
     let lab = |arguments: &[&str]| run_lab_in(folder.path(), arguments);
     let grade_all = || lab(&["grade-all", "in", "--out", "out", "--lab=2", "--class", "list.csv"]);
-    let accept =
-        |student: &str| lab(&["grade-accept", "--class", "list.csv", student, "28", "2C at home"]);
+    let accept = |student: &str| {
+        lab(&["grade-accept", "--class=list.csv", "--lab=2", student, "28", "2C at home"])
+    };
     fs::create_dir_all(folder.path().join("in/Ada Lovelace_7")).expect("made");
     let list = folder.path().join("list.csv");
     fs::write(&list, "name,number\r\nAda Lovelace,1\r\nBob Brown,2\r\n").expect("written");
@@ -139,7 +186,8 @@ fn points_from_grade_accept_appear_on_the_student_page() {
     assert_eq!(accept("ada lovelace").0, Some(0));
     let (code, printed) = grade_all();
     assert!(code == Some(0) && printed.contains("1 of them graded before"), "{printed}");
-    let accepted = "name,number,points,reason\r\nAda Lovelace,1,28,2C at home\r\nBob Brown,2,,\r\n";
+    let accepted =
+        "name,number,points (2),reason (2)\r\nAda Lovelace,1,28,2C at home\r\nBob Brown,2,,\r\n";
     assert_eq!(fs::read_to_string(&list).expect("it is there"), accepted);
     let page = folder.path().join("out/graded/Ada Lovelace_7/for-students/grade.html");
     let page = fs::read_to_string(page).expect("a page");

@@ -13,7 +13,7 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use itertools::Itertools;
 use run_protocol::course::Edition;
 use runner::{exit::PASSED, output::print_line, select::most_similar_name};
-use xtask::assignment::Naming;
+use xtask::assignment::{Assignment, Naming};
 
 use super::{
     Student, join,
@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     files, report_usage_error,
-    text::{escape_formula, format_points},
+    text::{escape_formula, format_points, format_points_with_noun},
 };
 
 /// Help text shown below the options.
@@ -33,11 +33,12 @@ Writes the points and the reason into the student's row. Nothing else in the lis
 
 This fills the columns `points (3A)` and `reason (3A)`, which count only when 3A is graded.
 Then run `lab grade-all` again. It updates the tables and the student's page without regrading.
+The points are final, so no late penalty applies, and they close the questions about the submission.
 
 Exit codes:
   0  the list was updated
-  2  usage error: no student or several students match, the points or the reason are missing, or
-     the list cannot be read or written";
+  2  usage error: no student or several students match, --lab, the points or the reason are
+     missing, or the list cannot be read or written";
 
 /// The options of `lab grade-accept`.
 #[derive(Args)]
@@ -45,10 +46,9 @@ pub struct Options {
     /// The class list, as for `lab grade-all`
     #[arg(long, value_name = "FILE")]
     class: PathBuf,
-    /// The labs or parts that the points are for, as for `lab grade-all`. Without it, the points
-    /// count in every assignment for which the student has no other points in the list
-    #[arg(long, value_name = "LAB")]
-    lab: Option<String>,
+    /// The labs or parts that the points are for, as for `lab grade-all`
+    #[arg(long, value_name = "LAB", value_delimiter = ',', required = true)]
+    lab: Vec<String>,
     /// The student's full name, number or e-mail address, as in the list
     student: String,
     /// The points that replace those from the tests
@@ -70,14 +70,9 @@ pub fn record_manual_points(options: &Options) -> io::Result<u8> {
 /// Updates the class list and returns the message to print.
 fn write_points_to_class_list(options: &Options) -> Result<String> {
     let Options { class, lab, student, points: given, reason } = options;
-    let lab = lab.as_deref();
-    // The edition is in the policy, so a name of any edition is accepted here.
-    let is_known = |names: &&str| {
-        let names = names.split(',').collect_vec();
-        Edition::ALL.into_iter().any(|one| Naming::Inferred(one).assignment(&names).is_ok())
-    };
-    if let Some(unknown) = lab.filter(|names| !is_known(names)) {
-        bail!("--lab: there is no lab or part {unknown}");
+    let lab = &lab.iter().map(|name| name.trim()).join(",");
+    if meanings(lab).all(|meaning| meaning.is_none()) {
+        bail!("--lab: there is no lab or part {lab}");
     }
     let reason = reason.trim();
     if reason.is_empty() {
@@ -89,8 +84,9 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     // The list is written back with its original encoding and line endings.
     let bytes = plain_text::read_bytes(class, BYTES_MAX).map_err(|error| wrong(&error))?;
     let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
-    let is_assignment = |name: &str| lab.map(|lab| lab.replace(' ', "").eq_ignore_ascii_case(name));
+    let is_assignment = |names: &str| is_same_assignment(lab, names);
     let list = list::parse(&text, &is_assignment).map_err(|why| wrong(&why))?;
+    reject_ambiguous_heading(&list, lab).map_err(|why| wrong(&why))?;
     let index = find_unique_student(&text, &list, student).map_err(|why| wrong(&why))?;
     let changed = with_points_and_reason(&text, &list, index, lab, *given, reason);
     let (encoding, mark) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
@@ -106,22 +102,46 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
         format!(" (instead of {}: {reason})", format_points(*before))
     });
-    let scope = lab.map_or_else(|| describe_general_scope(&list, index), str::to_owned);
     Ok(format!(
-        "{}: {} points for {scope}: {reason}{before}\n\
+        "{}: {} for {lab}: {reason}{before}\n\
          run `lab grade-all` again to update the tables and the student's page",
         student.unique_name(),
-        format_points(*given)
+        format_points_with_noun(*given)
     ))
 }
 
-/// Says in which assignments a student's points count if they are not tied to one.
-fn describe_general_scope(list: &ClassList, student: usize) -> String {
-    let own = list.points_for_assignments(&list.rows[student + 1]);
-    match own.map(|(heading, points)| format!("{points} in `{heading}`")).join(" and ").as_str() {
-        "" => "every assignment, because --lab names none".to_owned(),
-        kept => format!("each assignment without its own points (the student keeps {kept})"),
+/// Returns the tests that `names`, such as `3A,3B`, select under each possible naming. This
+/// command has no policy, so it does not know the edition.
+fn meanings(names: &str) -> impl Iterator<Item = Option<Assignment>> {
+    let names = names.split(',').collect_vec();
+    let namings =
+        Edition::ALL.into_iter().flat_map(|one| [Naming::Stated(one), Naming::Inferred(one)]);
+    namings.map(move |naming| naming.assignment(&names).ok())
+}
+
+/// Returns whether two lists of names select the same tests, or `None` if that depends on the
+/// edition.
+fn is_same_assignment(one: &str, other: &str) -> Option<bool> {
+    let mut answers =
+        meanings(one).zip(meanings(other)).filter_map(|(one, other)| Some(one? == other?));
+    answers.all_equal_value().map_or_else(|differing| differing.is_none().then_some(false), Some)
+}
+
+/// Fails if a column for `lab` would have to be added, although the list may have one already.
+fn reject_ambiguous_heading(list: &ClassList, lab: &str) -> Result<()> {
+    for (_, heading) in list.unused_headings() {
+        if let Some((column @ (Column::Points | Column::Reason), names)) =
+            list::parse_assignment_heading(heading)
+            && list.assignment_column_index(column).is_none()
+            && is_same_assignment(lab, &names).is_none()
+        {
+            bail!(
+                "whether the column `{heading}` is for {lab} depends on the edition; give --lab as \
+                 that heading does, or put the year in both, as in 2026-3A"
+            );
+        }
     }
+    Ok(())
 }
 
 /// Waits until no other `lab grade-accept` changes a list in the same folder. The list itself cannot
@@ -163,7 +183,7 @@ fn with_points_and_reason(
     text: &str,
     list: &ClassList,
     student: usize,
-    lab: Option<&str>,
+    lab: &str,
     points: f64,
     reason: &str,
 ) -> String {
@@ -174,14 +194,10 @@ fn with_points_and_reason(
     for (column, heading, value) in
         [(Column::Points, "points", points), (Column::Reason, "reason", escape_formula(reason))]
     {
-        let (index, heading) = match lab {
-            Some(lab) => (list.assignment_column_index(column), format!("{heading} ({lab})")),
-            None => (list.column_index(column), heading.to_owned()),
-        };
-        let index = index.unwrap_or_else(|| {
+        let index = list.assignment_column_index(column).unwrap_or_else(|| {
             let width = rows.iter().map(Vec::len).max().unwrap_or_default();
             rows.iter_mut().for_each(|cells| cells.resize(width + 1, String::new()));
-            rows[0][width] = to_csv_cell(&heading, list.separator);
+            rows[0][width] = to_csv_cell(&format!("{heading} ({lab})"), list.separator);
             width
         });
         let cells = &mut rows[student + 1];
@@ -228,13 +244,24 @@ mod tests {
         points: f64,
         reason: &str,
     ) -> (Result<String>, Vec<u8>) {
+        run_grade_accept_for("2A", list, student, points, reason)
+    }
+
+    /// Like [`run_grade_accept`], with this value of `--lab`.
+    fn run_grade_accept_for(
+        lab: &str,
+        list: &[u8],
+        student: &str,
+        points: f64,
+        reason: &str,
+    ) -> (Result<String>, Vec<u8>) {
         let folder = tempfile::tempdir().expect("a folder");
         let class = folder.path().join("list.csv");
         fs::write(&class, list).expect("written");
         let (student, reason) = (student.to_owned(), reason.to_owned());
         let printed = write_points_to_class_list(&Options {
             class: class.clone(),
-            lab: None,
+            lab: vec![lab.to_owned()],
             student,
             points,
             reason,
@@ -246,7 +273,7 @@ mod tests {
     /// columns, blank rows and quotation marks.
     #[test]
     fn only_the_points_and_the_reason_change() {
-        let list = "\u{feff}Group;Points;NAME;\"Reason\";Number\r\n\"3;a\";;\"Zoë\";;0042\r\n;;;;\r\n=\"4\";7;Ada Byron;ill;5\r\n";
+        let list = "\u{feff}Group;Points (2A);NAME;\"Reason (2A)\";Number\r\n\"3;a\";;\"Zoë\";;0042\r\n;;;;\r\n=\"4\";7;Ada Byron;ill;5\r\n";
         for (student, old, new) in [
             ("zoe", "\"3;a\";;\"Zoë\";;0042", "\"3;a\";9,5;\"Zoë\";\"2B; at \"\"home\"\"\";0042"),
             ("42", "\"3;a\";;\"Zoë\";;0042", "\"3;a\";9,5;\"Zoë\";\"2B; at \"\"home\"\"\";0042"),
@@ -265,21 +292,31 @@ mod tests {
         let wide = |text: &str| -> Vec<u8> {
             format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect()
         };
-        let (_, changed) =
-            run_grade_accept(&wide("name\tpoints\treason\rZoë\rAda\t1\tx"), "Zoë", 2.0, "=ill");
-        assert_eq!(changed, wide("name\tpoints\treason\rZoë\t2\t'=ill\rAda\t1\tx"));
+        let (_, changed) = run_grade_accept(
+            &wide("name\tpoints (2A)\treason (2A)\rZoë\rAda\t1\tx"),
+            "Zoë",
+            2.0,
+            "=ill",
+        );
+        assert_eq!(changed, wide("name\tpoints (2A)\treason (2A)\rZoë\t2\t'=ill\rAda\t1\tx"));
     }
 
     #[test]
     fn missing_points_and_reason_columns_are_appended() {
         for (list, expected) in [
-            ("name,room\nAda,3\nBob\n", "name,room,points,reason\nAda,3,,\nBob,,1.5,ill\n"),
-            ("Lab 2\nname\nBob\n", "Lab 2\nname,points,reason\nBob,1.5,ill\n"),
-            ("points,name,\n,Bob,\n,Ada,", "points,name,,reason\n1.5,Bob,,ill\n,Ada,,"),
+            (
+                "name,room\nAda,3\nBob\n",
+                "name,room,points (2A),reason (2A)\nAda,3,,\nBob,,1.5,ill\n",
+            ),
+            ("Lab 2\nname\nBob\n", "Lab 2\nname,points (2A),reason (2A)\nBob,1.5,ill\n"),
+            (
+                "points (2A),name,\n,Bob,\n,Ada,",
+                "points (2A),name,,reason (2A)\n1.5,Bob,,ill\n,Ada,,",
+            ),
         ] {
             let (printed, changed) = run_grade_accept(list.as_bytes(), "bob", 1.5, "ill");
             assert_eq!(String::from_utf8_lossy(&changed), expected, "{printed:?}");
-            let list = list::parse(expected, &|_| None).expect("a list");
+            let list = list::parse(expected, &|_| Some(true)).expect("a list");
             let bob =
                 list.students.iter().find(|student| student.name == "Bob").expect("he is there");
             assert_eq!(bob.corrected, Some((1.5, "ill".to_owned())));
@@ -287,12 +324,31 @@ mod tests {
     }
 
     #[test]
-    fn the_message_names_the_points_that_take_precedence() {
-        let list = b"name,points (2A),reason (2A)\nAda,10,ill\nBob,,\n";
-        let printed = |student| run_grade_accept(list, student, 15.0, "x").0.expect(student);
-        let (ada, bob) = (printed("Ada"), printed("Bob"));
-        assert!(ada.contains("keeps 10 in `points (2A)`") && !ada.contains("every"), "{ada}");
-        assert!(bob.contains("15 points for every assignment"), "{bob}");
+    fn a_column_is_found_by_the_meaning_of_its_heading() {
+        // The number of columns afterwards is unknown if the command is refused.
+        for (heading, lab, columns) in [
+            ("2A", "2022-2A", Some(3)),
+            ("Lab 2A and 2B", "2b,2A", Some(3)),
+            ("2", "2A,2B,2C,2D", Some(3)),
+            ("raft1", "2026-3", Some(3)),
+            ("2A", "2B", Some(5)),
+            ("2022-3A", "2026-3A", Some(5)),
+            ("old scheme", "2A", Some(5)),
+            ("3A", "2026-3A", None),
+            ("2A", "2X", None),
+        ] {
+            let list = format!("name,points ({heading}),reason ({heading})\nAda,,\n");
+            let (printed, after) = run_grade_accept_for(lab, list.as_bytes(), "Ada", 1.0, "ill");
+            let after = String::from_utf8_lossy(&after);
+            let width = after.lines().last().map(|row| row.split(',').count());
+            assert_eq!(width.filter(|_| printed.is_ok()), columns, "{lab}: {printed:?}\n{after}");
+            match printed {
+                Ok(text) => {
+                    assert!(text.starts_with(&format!("Ada: 1 point for {lab}:")), "{text}");
+                }
+                Err(_) => assert_eq!(after, list),
+            }
+        }
     }
 
     #[test]
@@ -303,7 +359,8 @@ mod tests {
         std::thread::scope(|scope| {
             for student in (1..=16).map(|number| number.to_string()) {
                 let (class, reason) = (class.clone(), "ill".to_owned());
-                let options = Options { class, lab: None, student, points: 3.0, reason };
+                let options =
+                    Options { class, lab: vec!["2A".to_owned()], student, points: 3.0, reason };
                 scope.spawn(move || write_points_to_class_list(&options).expect("it is listed"));
             }
         });

@@ -62,7 +62,11 @@ impl Repositories {
                 Match { reason: format!("{}, with the suffix of a copy", first.reason), ..first }
             }
             (_, Some(shorter), _) => {
-                Match::nobody(format!("the username could be {username} or {shorter}"))
+                let candidates = self.usernames.get_any([username, shorter]);
+                Match::undecided(
+                    candidates,
+                    format!("the username could be {username} or {shorter}"),
+                )
             }
             ([], ..) if username == name || !self.is_github => return None,
             _ => Match::by_unique_id(users, &format!("username {username}")),

@@ -1,5 +1,8 @@
 //! Searches text for a student's name, number and e-mail address.
 
+use std::ops::RangeInclusive;
+
+use deunicode::deunicode_char;
 use handout::Lab;
 use itertools::Itertools;
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
@@ -15,6 +18,8 @@ const FILLER_WORDS: [&str; 8] =
     ["final", "late", "handin", "solution", "submission", "student", "main", "master"];
 /// A shorter student number can occur in a file name by coincidence.
 const DISTINCTIVE_LENGTH_MIN: usize = 4;
+/// The Unicode blocks of the Latin letters that are not ASCII and have no separable accent.
+const LATIN_LETTERS: RangeInclusive<char> = '\u{c0}'..='\u{2af}';
 
 /// A student's identifiers, as [`normalized_words`].
 pub(super) struct StudentIdentifiers {
@@ -195,14 +200,25 @@ fn occurs_consecutively_in(words: &[String], all: &[String]) -> bool {
     !words.is_empty() && all.windows(words.len()).contains(&words)
 }
 
+/// Removes accents, and replaces Latin letters such as `ł` and `ß` with ASCII. Other scripts are
+/// kept, because different names in them may have the same transliteration.
+pub(in crate::batch) fn with_plain_latin_letters(text: &str) -> String {
+    let mut plain = String::new();
+    for letter in text.nfd().filter(|letter| !is_combining_mark(*letter)) {
+        let is_latin = letter.is_alphabetic() && LATIN_LETTERS.contains(&letter);
+        match deunicode_char(letter).filter(|_| is_latin) {
+            Some(ascii) => plain.push_str(ascii),
+            None => plain.push(letter),
+        }
+    }
+    plain
+}
+
 /// Splits text into lowercase words. Accents are removed, because some systems decompose them and
 /// others omit them. Leading zeros are removed, because spreadsheets drop them.
 pub(super) fn normalized_words(text: &str) -> Vec<String> {
-    let plain: String = text
-        .nfd()
-        .filter(|letter| !is_combining_mark(*letter))
-        .flat_map(char::to_lowercase)
-        .collect();
+    let plain: String =
+        with_plain_latin_letters(text).chars().flat_map(char::to_lowercase).collect();
     let words =
         plain.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
     let short = |word: &str| match word.trim_start_matches('0') {

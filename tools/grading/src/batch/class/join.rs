@@ -28,6 +28,8 @@ const COMPARABLE_ID_DIGITS_MIN: usize = 3;
 pub(super) struct Match {
     /// The students' indexes. There are several for a team, and none if staff must decide.
     pub(super) students: Vec<usize>,
+    /// The students whose work the submission is or may be, but for whom it does not count.
+    pub(super) candidates: Vec<usize>,
     /// The evidence for the match, or the reason why there is no match.
     pub(super) reason: String,
     /// Whether staff have chosen another submission of the same students.
@@ -36,12 +38,17 @@ pub(super) struct Match {
 
 impl Match {
     fn new(students: Vec<usize>, reason: impl Into<String>) -> Self {
-        Self { students, reason: reason.into(), is_superseded: false }
+        Self { students, candidates: Vec::new(), reason: reason.into(), is_superseded: false }
     }
 
     /// Leaves a submission to staff.
     pub(super) fn nobody(reason: impl Into<String>) -> Self {
         Self::new(Vec::new(), reason)
+    }
+
+    /// Leaves a submission to staff, who must decide among the `candidates`.
+    pub(super) fn undecided(candidates: Vec<usize>, reason: impl Into<String>) -> Self {
+        Self { candidates, ..Self::nobody(reason) }
     }
 
     /// Matches the `students` who have an ID that the members of a team share.
@@ -53,7 +60,10 @@ impl Match {
     /// Matches the student who has a personal ID, unless several `students` have it.
     pub(super) fn by_unique_id(students: Vec<usize>, id: &str) -> Self {
         if students.len() > 1 {
-            return Self::nobody(format!("several students on the list have the {id}"));
+            return Self::undecided(
+                students,
+                format!("several students on the list have the {id}"),
+            );
         }
         Self::by_shared_id(students, id)
     }
@@ -161,18 +171,25 @@ impl<'a> Matcher<'a> {
 
     fn match_submission(&self, name: &str) -> Match {
         let assigned = self.by_assigned_submission.get(name);
-        let found = self.match_team(name);
-        if !assigned.is_empty() {
-            // Teammates whom the platform lists keep the submission.
-            let team = found.into_iter().flat_map(|team| team.students);
-            let students = team.filter(|&one| self.is_unassigned(one)).merge(assigned).collect();
-            return Match::new(students, "the class list's column `submission`");
-        }
-        let found = found
+        let team = self.match_team(name);
+        let is_team = team.is_some();
+        let found = team
             .or_else(|| self.match_attempt(name))
             .or_else(|| self.match_upload(name))
             .or_else(|| self.repositories.match_repository(name))
             .unwrap_or_else(|| self.match_free_text(name));
+        if !assigned.is_empty() {
+            // Teammates whom the platform lists keep the submission. An uploader does not, because
+            // the column must be able to correct a wrong match.
+            let others = found.students.into_iter().filter(|one| !assigned.contains(one));
+            let (team, candidates): (Vec<_>, Vec<_>) =
+                others.partition(|&one| is_team && self.is_unassigned(one));
+            let students = team.into_iter().merge(assigned).collect();
+            return Match {
+                candidates,
+                ..Match::new(students, "the class list's column `submission`")
+            };
+        }
         let (students, mut others): (Vec<_>, Vec<_>) =
             found.students.iter().partition(|&&one| self.is_unassigned(one));
         if found.students.is_empty() {
@@ -182,9 +199,9 @@ impl<'a> Matcher<'a> {
             let names = self.names_of(&others, " and ");
             let is_superseded = others.iter().all(|&one| !self.assigned[one].is_empty());
             let reason = format!("the list assigns another submission to {names}");
-            return Match { students, reason, is_superseded };
+            return Match { students, candidates: others, reason, is_superseded };
         }
-        Match { students, ..found }
+        Match { students, candidates: [others, found.candidates].concat(), ..found }
     }
 
     /// Matches a submission that Gradescope or GitHub Classroom lists in each author's row.
@@ -341,11 +358,14 @@ impl<'a> Matcher<'a> {
     /// Leaves a submission to staff, and tells them the candidates.
     fn uncertain(&self, candidates: &[usize]) -> Match {
         let names = self.names_of(candidates, " or ");
-        Match::nobody(match candidates {
-            [] => "nobody on the list has this name, number or e-mail address".to_owned(),
-            [_] => format!("it could be the work of {names} or of somebody else"),
-            _ => format!("it could be the work of {names}"),
-        })
+        Match::undecided(
+            candidates.iter().copied().unique().collect(),
+            match candidates {
+                [] => "nobody on the list has this name, number or e-mail address".to_owned(),
+                [_] => format!("it could be the work of {names} or of somebody else"),
+                _ => format!("it could be the work of {names}"),
+            },
+        )
     }
 
     fn is_unassigned(&self, student: usize) -> bool {

@@ -30,8 +30,10 @@ const ASSIGNMENT_COLUMNS: [Column; 5] =
 /// A heading that contains one of these words may be meant to change a student's points.
 const SCORING_WORDS: [&str; 7] =
     ["late", "latedays", "dayslate", "extension", "extensions", "points", "penalty"];
-/// The ends of the headings of totals in Canvas and Gradescope, which staff do not enter.
-const EXPORTED_TOTALS: [&str; 3] = ["currentpoints", "finalpoints", "maxpoints"];
+/// The ends of the headings of totals in Canvas, Gradescope and GitHub Classroom, which staff do
+/// not enter.
+const EXPORTED_TOTALS: [&str; 5] =
+    ["currentpoints", "finalpoints", "maxpoints", "pointsawarded", "pointsavailable"];
 /// The names of the user that Canvas adds to a course when a teacher previews it as a student.
 const CANVAS_TEST_STUDENT: [&str; 2] = ["Student, Test", "Test Student"];
 
@@ -75,6 +77,8 @@ pub(in crate::batch) struct Student {
     pub(in crate::batch) corrected: Option<(f64, String)>,
     /// Describes the points and days that come from columns without an assignment.
     pub(super) entries_without_assignment: Vec<String>,
+    /// Describes the entries in columns that look like points or late days, but do not count.
+    pub(super) unread_entries: Vec<String>,
     /// Whether the platform's export says that the student handed in late.
     pub(super) is_marked_late: bool,
 }
@@ -219,37 +223,21 @@ impl ClassList {
         self.column_index(column).and_then(|index| row.cells.get(index)).map_or("", unescape_cell)
     }
 
-    /// Returns the heading and the value of each of a row's cells with points for one assignment.
-    pub(super) fn points_for_assignments<'a>(
-        &'a self,
-        row: &'a CsvRow,
-    ) -> impl Iterator<Item = (&'a str, &'a str)> {
-        self.rows[0].unescaped_cells().zip(row.unescaped_cells()).filter(|(head, cell)| {
-            !cell.is_empty() && matches!(parse_assignment_heading(head), Some((Column::Points, _)))
-        })
-    }
-
     /// Returns the index and the heading of each column that is not read.
-    fn unused_headings(&self) -> impl Iterator<Item = (usize, &str)> {
+    pub(super) fn unused_headings(&self) -> impl Iterator<Item = (usize, &str)> {
         let used = || self.columns.iter().chain(&self.assignment_columns);
         let heads = self.rows[0].unescaped_cells().enumerate();
         heads.filter(move |(index, head)| !head.is_empty() && used().all(|(_, one)| one != index))
     }
 
-    /// Returns the headings of the unused columns that have entries and look like points or late
-    /// days, except those that are clearly for another assignment.
-    fn doubtful_headings(&self, is_assignment: IsAssignment<'_>) -> Vec<String> {
-        let has_entries = |index: usize| {
-            let mut cells = self.rows[1..].iter().filter_map(|row| row.cells.get(index));
-            cells.any(|cell| !unescape_cell(cell).is_empty())
-        };
+    /// Returns the index and the heading of each unused column that looks like points or late days,
+    /// except those that are clearly for another assignment.
+    fn doubtful_columns(&self, is_assignment: IsAssignment<'_>) -> Vec<(usize, &str)> {
         let is_doubtful = |head: &str| match parse_assignment_heading(head) {
             Some((_, names)) => is_assignment(&names).is_none(),
             None => looks_like_scoring(head),
         };
-        let found =
-            self.unused_headings().filter(|&(at, head)| is_doubtful(head) && has_entries(at));
-        found.map(|(_, head)| head.to_owned()).collect()
+        self.unused_headings().filter(|(_, head)| is_doubtful(head)).collect()
     }
 
     /// If the list is a Canvas gradebook, uses its column `ID` as the Canvas ID and `SIS User ID` as
@@ -361,12 +349,8 @@ fn unescape_cell(cell: &str) -> &str {
     quoted.or(marked).unwrap_or(cell)
 }
 
-/// Returns the students of a list, and its [doubtful headings](ClassList::doubtful_headings). An
-/// error says what is wrong with the list, and in which line.
-pub(super) fn read(
-    file: &Path,
-    is_assignment: IsAssignment<'_>,
-) -> Result<(Vec<Student>, Vec<String>)> {
+/// Returns the students of a list. An error says what is wrong with the list, and in which line.
+pub(super) fn read(file: &Path, is_assignment: IsAssignment<'_>) -> Result<Vec<Student>> {
     let text = plain_text::read(file, BYTES_MAX)
         .map_err(|error| anyhow!(class_list_message(file, &error)))?;
     let list =
@@ -401,8 +385,7 @@ pub(super) fn read(
     if !unused.is_empty() {
         print_note(&class_list_message(file, &format!("these columns are not used: {unused}")));
     }
-    let doubtful = list.doubtful_headings(is_assignment);
-    Ok((list.students, doubtful))
+    Ok(list.students)
 }
 
 /// Formats a message about the class list.
@@ -445,10 +428,9 @@ pub(super) fn parse(text: &str, is_assignment: IsAssignment<'_>) -> Result<Class
     list.adapt_to_canvas();
     (list.summary_rows, list.rows) =
         std::mem::take(&mut list.rows).into_iter().partition(|row| list.is_summary_row(row));
-    list.students = list.rows[1..]
-        .iter()
-        .map(|row| parse_student(&list, row).map_err(|why| at(row, why)))
-        .try_collect()?;
+    let doubtful = list.doubtful_columns(is_assignment);
+    let student = |row| parse_student(&list, row, &doubtful).map_err(|why| at(row, why));
+    list.students = list.rows[1..].iter().map(student).try_collect()?;
     distinguish_namesakes(&mut list.students);
     if list.students.is_empty() {
         Err(anyhow!("there are no students below the headings"))
@@ -565,7 +547,7 @@ fn looks_like_scoring(heading: &str) -> bool {
 }
 
 /// Splits a heading such as `late days (Lab 3A and 3B)` into its column and the names `3A,3B`.
-fn parse_assignment_heading(heading: &str) -> Option<(Column, String)> {
+pub(super) fn parse_assignment_heading(heading: &str) -> Option<(Column, String)> {
     let (start, rest) = heading.strip_suffix(')')?.split_once('(')?;
     let (start, rest) = (normalize_heading(start), rest.to_lowercase());
     let (column, _) = ACCEPTED_HEADINGS.iter().find(|(_, names)| names.contains(&&*start))?;
@@ -597,8 +579,8 @@ fn find_assignment_columns(
     Ok(columns)
 }
 
-/// Parses one row of the class list.
-fn parse_student(list: &ClassList, row: &CsvRow) -> Result<Student> {
+/// Parses one row of the class list. `doubtful` are its [`ClassList::doubtful_columns`].
+fn parse_student(list: &ClassList, row: &CsvRow, doubtful: &[(usize, &str)]) -> Result<Student> {
     let cell = |column| list.cell(row, column);
     let mut name = match cell(Column::Name) {
         "" => format!("{} {}", cell(Column::First), cell(Column::Last)).trim().to_owned(),
@@ -629,6 +611,10 @@ fn parse_student(list: &ClassList, row: &CsvRow) -> Result<Student> {
         repository: cell(Column::Repository).to_owned(),
     };
     let mut student = Student { name, number, email, ids, ..parse_assignment_entries(list, row)? };
+    for (index, heading) in doubtful {
+        let entry = row.cells.get(*index).map(unescape_cell).filter(|entry| !entry.is_empty());
+        student.unread_entries.extend(entry.map(|entry| format!("{heading}: {entry}")));
+    }
     // With anonymous marking, Moodle's worksheet has only the identifier.
     if student.display_name().is_empty() && identifier.is_empty() {
         bail!("this row has no name, number or e-mail address");
@@ -699,7 +685,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("class.csv");
         std::fs::write(&file, bytes).expect("written");
-        read(&file, &|name| Some(name == "3a")).map(|(students, _)| students)
+        read(&file, &|name| Some(name == "3a"))
     }
 
     /// Returns the two students that the class lists in these tests contain.

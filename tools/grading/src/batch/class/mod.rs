@@ -10,21 +10,21 @@
 //! | `index` | finds the students who have a word or an ID |
 //! | `standing` | final points, with late days and corrections |
 //! | `record` | a student's submissions, final points and page |
-//! | `overrides` | detects a submission that has changed since its points were overridden |
-//! | `notices` | notices for staff, shown in `index.html` and on the terminal |
+//! | `decisions` | detects uploads and changes that are newer than the decisions of staff |
+//! | `doubts` | finds the open questions about a student |
 //!
 //! Staff own the list. `lab grade-all` never writes to it, so their notes in it survive from one
 //! invocation to the next.
 
 mod accept;
+mod decisions;
+mod doubts;
 mod github;
 mod identifiers;
 mod index;
 mod join;
 mod list;
-mod notices;
 mod number;
-mod overrides;
 mod record;
 mod standing;
 #[cfg(test)]
@@ -34,10 +34,10 @@ use std::path::Path;
 
 pub use accept::{HELP as ACCEPT_HELP, Options as AcceptOptions, record_manual_points};
 use anyhow::{Result, bail};
+pub(super) use decisions::DecisionHistory;
+pub(super) use identifiers::with_plain_latin_letters;
 use itertools::Itertools;
 use list::Student;
-pub(super) use notices::{LISTED_NAMES_MAX, Notice};
-pub(super) use overrides::OverrideHistory;
 pub(super) use record::{HandIn, StudentRecord};
 
 use super::out_folder::{GRADED_FOLDER, STUDENT_TABLES};
@@ -61,18 +61,18 @@ pub(super) struct Class {
     students: Vec<Student>,
     /// The indexes of each student's submissions.
     submissions_of: Vec<Vec<usize>>,
+    /// The indexes of the submissions that may be each student's work, but do not count for them.
+    uncounted_of: Vec<Vec<usize>>,
     /// The names of each student's files that are neither folders nor archives.
     loose_files_of: Vec<Vec<String>>,
     /// The path of each student's page, unless it is the page of the student's submission.
     separate_pages: Vec<String>,
     /// The students of each submission, with the reason.
     matches: Vec<join::Match>,
-    /// The headings of the columns that look like points or late days, but do not count.
-    doubtful_headings: Vec<String>,
     /// The penalty per late day, as a percentage of the points.
     late_percent: f64,
-    /// The students whose submission has changed since their points were overridden.
-    outdated_overrides: Vec<usize>,
+    /// What the decisions of staff about each student cover.
+    reviews: Vec<decisions::Review>,
 }
 
 impl Class {
@@ -89,11 +89,13 @@ impl Class {
         is_assignment: list::IsAssignment<'_>,
     ) -> Result<Self> {
         reject_results_table(file)?;
-        let (students, doubtful_headings) = list::read(file, is_assignment)?;
+        let students = list::read(file, is_assignment)?;
         let [matches, file_matches] = join::match_submissions(&students, submissions, loose_files);
         let mut submissions_of = vec![Vec::new(); students.len()];
+        let mut uncounted_of = submissions_of.clone();
         for (submission, found) in matches.iter().enumerate() {
             found.students.iter().for_each(|&student| submissions_of[student].push(submission));
+            found.candidates.iter().for_each(|&student| uncounted_of[student].push(submission));
         }
         let mut loose_files_of = vec![Vec::new(); students.len()];
         for (file, found) in loose_files.iter().zip(file_matches) {
@@ -101,13 +103,13 @@ impl Class {
         }
         Ok(Self {
             separate_pages: record::separate_page_paths(&students),
+            reviews: vec![decisions::Review::default(); students.len()],
             students,
             submissions_of,
+            uncounted_of,
             loose_files_of,
             matches,
-            doubtful_headings,
             late_percent,
-            outdated_overrides: Vec::new(),
         })
     }
 
@@ -122,6 +124,22 @@ impl Class {
     /// Returns the indexes of a submission's students.
     pub(super) fn students_of(&self, submission: usize) -> &[usize] {
         &self.matches[submission].students
+    }
+
+    /// Returns why a submission has no student, or `None` if it has one.
+    pub(super) fn unmatched_reason(&self, submission: usize) -> Option<&str> {
+        let found = &self.matches[submission];
+        found.students.is_empty().then_some(&found.reason)
+    }
+
+    /// Returns whether a submission has students, and all of them have points that staff have set
+    /// for its present files.
+    pub(super) fn is_overridden(&self, submission: usize) -> bool {
+        let has_override = |&one: &usize| {
+            self.students[one].corrected.is_some() && !self.reviews[one].is_override_outdated
+        };
+        let students = self.students_of(submission);
+        !students.is_empty() && students.iter().all(has_override)
     }
 
     /// Returns whether staff have chosen another submission of the same students.

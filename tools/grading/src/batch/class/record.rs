@@ -9,6 +9,7 @@ use crate::{
     batch::{
         out_folder::STUDENT_PAGES_FOLDER,
         platform::uploader_of,
+        questions::{Question, Topic},
         row::{State, SubmissionRow},
     },
     final_score::{FinalScore, round_to_hundredths},
@@ -17,7 +18,7 @@ use crate::{
 /// The number of bytes of a student's name that the name of a page may contain.
 const PAGE_NAME_BYTES_MAX: usize = 100;
 
-/// A student, with the student's submissions, points and page.
+/// A student, with the student's submissions, points, open questions and page.
 pub(in crate::batch) struct StudentRecord<'a> {
     pub(in crate::batch) student: &'a Student,
     /// The submissions that may count, with their indexes.
@@ -26,6 +27,8 @@ pub(in crate::batch) struct StudentRecord<'a> {
     pub(super) unused_uploads: Vec<&'a SubmissionRow>,
     loose_files: &'a [String],
     pub(in crate::batch) score: FinalScore,
+    /// The doubts about this student that staff have not settled.
+    pub(in crate::batch) questions: Vec<Question>,
     /// The path of the student's page, relative to the overview.
     pub(in crate::batch) page: String,
 }
@@ -59,10 +62,10 @@ impl Class {
     fn student_record<'a>(
         &'a self,
         index: usize,
-        rows: &'a [SubmissionRow],
+        all_rows: &'a [SubmissionRow],
         usual_max: Option<f64>,
     ) -> StudentRecord<'a> {
-        let all = self.submissions_of[index].iter().map(|&one| (one, &rows[one])).collect_vec();
+        let all = self.submissions_of[index].iter().map(|&one| (one, &all_rows[one])).collect_vec();
         // Canvas and Moodle may split one upload into several, such as a report and the code.
         let uploader = all.iter().map(|(_, row)| uploader_of(&row.name)).all_equal_value();
         let has_code = matches!(uploader, Ok(Some(_))) && all.iter().any(|one| one.1.is_graded());
@@ -82,7 +85,10 @@ impl Class {
         };
         let unused_uploads = unused.into_iter().map(|(_, row)| row).collect();
         let loose_files = &self.loose_files_of[index];
-        StudentRecord { student, rows, unused_uploads, loose_files, score, page }
+        let questions = Vec::new();
+        let record =
+            StudentRecord { student, rows, unused_uploads, loose_files, score, questions, page };
+        StudentRecord { questions: self.open_questions(index, &record, all_rows), ..record }
     }
 }
 
@@ -94,6 +100,33 @@ impl<'a> StudentRecord<'a> {
             [] => HandIn::LooseFiles,
             [(index, only)] => HandIn::One(index, only),
             _ => HandIn::Several,
+        }
+    }
+
+    /// Returns whether an open question may have cost the student points.
+    pub(in crate::batch) fn is_held_back(&self) -> bool {
+        self.questions.iter().any(|question| question.may_have_cost_points)
+    }
+
+    /// Returns whether the student belongs in the import file. A row without points does not,
+    /// because Moodle erases a grade if it imports an empty cell.
+    pub(in crate::batch) fn can_be_imported(&self) -> bool {
+        self.score.points.is_some() && !self.is_held_back()
+    }
+
+    /// Returns the headings of the student's open questions, as one line.
+    pub(in crate::batch) fn describe_questions(&self) -> String {
+        self.questions.iter().map(|question| question.topic.heading()).unique().join("; ")
+    }
+
+    /// Returns the student's name for a notice. Students who handed in nothing are formatted as the
+    /// recipients of an e-mail.
+    pub(in crate::batch) fn name_in(&self, topic: Topic) -> String {
+        let (name, email) = (self.student.display_name(), &self.student.email);
+        if topic == Topic::NothingHandedIn && !email.is_empty() && email != name {
+            format!("{name} <{email}>")
+        } else {
+            self.score.name.clone()
         }
     }
 

@@ -76,7 +76,7 @@ fn the_totals_and_the_test_student_of_canvas_are_ignored() {
     let list = "Student,ID,SIS User ID,Current Points (Spring (A)),Labs Final Points (Spring)\n\
         \"Archer, Ada\",501,U1,1,1\n\"Student, Test\",999,,0,0\n";
     assert_eq!(student_names(list), ["Archer, Ada"]);
-    assert_eq!(read_class(list, &[]).doubtful_headings, [""; 0]);
+    assert_eq!(read_class(list, &[]).students[0].unread_entries, [""; 0]);
     assert_owners(list, &[("kingada_LATE_501_link.html", &[0]), ("kingada_501_text.html", &[0])]);
 }
 
@@ -88,6 +88,14 @@ fn a_name_matches_with_and_without_its_apostrophes() {
         }
         assert_owners(list, &[("bo-oneil", &[0]), ("bo-o-neil", &[0]), ("bo-neil", &[])]);
     }
+}
+
+#[test]
+fn a_latin_name_matches_its_spelling_in_ascii() {
+    assert_owners(
+        "name\nŁukasz Weiß\nSøren Đurić\n张伟\n章伟\n",
+        &[("lukasz-weiss", &[0]), ("duricsoren_5_6_lab", &[1]), ("张伟", &[2]), ("章伟", &[3])],
+    );
 }
 
 #[test]

@@ -76,3 +76,23 @@ fn the_overview_can_be_filtered_and_sorted_and_all_its_links_work() {
     let submissions = ["9 of 20 points", "error: no such lab", "20 of 20 points"];
     assert_eq!(headings.collect_vec(), [&students[..], &submissions].concat());
 }
+
+#[test]
+fn the_filter_finds_identifiers_and_names_without_their_special_letters() {
+    let stage = Fixture::new(&["Bo"]);
+    let list =
+        "name,number,e-mail,username\nŁukasz,50123,,\nSøren,,s19@x.edu,\nYıldız,,,owl7\nBo\n";
+    class::run_grade_all(&stage, &stage.options_with_class(list));
+    let address = format!("file://{}", stage.path("out/index.html").display());
+    let Some(mut page) = BrowserPage::open(&address, (1280, 800)) else { return };
+    for (name, filters) in [
+        ("Łukasz", ["lukasz", "50123"]),
+        ("Søren", ["søren", "s19@x.edu"]),
+        ("Yıldız", ["yildiz", "owl7"]),
+    ] {
+        for filter in filters {
+            page.evaluate(&format!("filter.value = '{filter}'; filter.oninput()"));
+            assert_eq!(visible_names(&mut page), name, "{filter}");
+        }
+    }
+}

@@ -268,9 +268,11 @@ fn no_column_of_late_days_or_points_is_dropped_silently() {
     let shown = ["late days (Raft lab)", "late days (2A)", "Lab 2 late days", "points_lab2"];
     for heading in [&counted[..], &ignored, &shown].concat() {
         let page = staff_page(Some(&format!("name;{heading}\nAda;3")), "late.percent = 10");
-        let found = [page.contains("<td>3 days late"), page.contains(&format!("<li>{heading}<"))];
+        let found = [page.contains("<td>3 days late"), page.contains(&format!("({heading}: 3)<"))];
         assert_eq!(found, [counted.contains(&heading), shown.contains(&heading)], "{heading}");
     }
     // Only one of two columns with the same meaning is read.
-    assert!(staff_page(Some("name,late,late days\nAda,,3"), "").contains("<li>late days<"));
+    assert!(
+        staff_page(Some("name,late,late days\nAda,,3"), "").contains("<li>Ada (late days: 3)<")
+    );
 }

@@ -59,8 +59,9 @@ fn assert_outputs_agree(stage: &Fixture, index: usize, Person { name, points, ..
     let (short, long) = points.map(|one| (format_points(one), format!("{one:.2}"))).unzip();
     assert_eq!(cell(stage, name, "points"), short.clone().unwrap_or_default(), "{name}");
     let import = stage.read("out/grades-for-import.csv");
-    let row = import.lines().find(|row| row.starts_with(name));
-    assert_eq!(row.and_then(|row| row.split(',').nth_back(7)), short.as_deref(), "{import}");
+    let mut rows = csv::Reader::from_reader(import.as_bytes()).into_records().flatten();
+    let row = rows.find(|row| &row[0] == *name);
+    assert_eq!(row.as_ref().map(|row| &row[5]), short.as_deref(), "{import}");
     let sheet = file_in_workbook(stage, "xl/worksheets/sheet1.xml");
     let in_workbook = text_between(&sheet, &format!("<c r=\"F{}\"><v>", index + 2), "<");
     assert_eq!(in_workbook, short.as_deref(), "{name}: {sheet}");
@@ -83,6 +84,8 @@ fn all_outputs_agree_on_the_points_and_no_page_names_another_student() {
         println!("seed {seed}");
         let random = &mut StdRng::seed_from_u64(seed);
         fs::remove_dir_all(stage.path("in")).ok();
+        // The same names stand for other people now, to whom no earlier decision applies.
+        fs::remove_file(stage.path("out").join(super::super::out_folder::DECISION_HISTORY)).ok();
         stage.add_submission("outsider", 1.0);
         let (mut people, mut left) = (Vec::new(), &NAMES[..]);
         while !left.is_empty() {

@@ -69,6 +69,35 @@ fn a_file_of_somebody_else_is_not_overwritten_even_in_a_used_folder() {
 }
 
 #[test]
+fn an_edited_table_or_page_is_kept() {
+    let stage = Fixture::new(&["ada"]);
+    let options = stage.options_with_class("name\nAda\nBob\n");
+    run_grade_all(&stage, &options);
+    let others = ["summary.csv", "index.html", "student-pages/bob.html"];
+    let names = others.into_iter().chain(["graded/ada/for-students/grade.html"]);
+    for (name, number) in names.chain(super::super::out_folder::STUDENT_TABLES).zip(1..) {
+        let (file, kept) =
+            (stage.path("out").join(name), stage.path(&format!("out/outdated/{number}")));
+        run_grade_all(&stage, &options);
+        assert!(!kept.exists(), "nothing has been edited");
+        let edited = [fs::read(&file).expect("it was written"), b"edited".to_vec()].concat();
+        fs::write(&file, &edited).expect("written");
+        assert_eq!(run_grade_all(&stage, &options), [""; 0]);
+        assert_eq!(fs::read(kept.join(name)).ok().as_ref(), Some(&edited), "{name}");
+        assert_ne!(fs::read(&file).expect("it was written again"), edited, "{name}");
+    }
+}
+
+#[test]
+fn a_table_that_is_edited_during_grading_is_kept() {
+    let stage = Fixture::new(&["ada"]);
+    let script = stage.read("script") + "echo edited >> \"$HERE/out/grades.csv\"\n";
+    fs::write(stage.path("script"), script).expect("written");
+    run_grade_all(&stage, &stage.options_with_class("name\nAda\n"));
+    assert!(stage.read("out/outdated/1/grades.csv").ends_with("edited\n"));
+}
+
+#[test]
 fn files_that_may_reveal_hidden_seeds_are_private() {
     let stage = Fixture::new(&["ada"]);
     fs::write(stage.path("hidden"), "987654321").expect("written");

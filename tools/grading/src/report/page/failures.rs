@@ -9,7 +9,7 @@ use run_protocol::{Clock, Failure};
 use crate::{
     report::describe,
     result::{Grade, RunGrade, Status, TestGrade},
-    text::{first_line, format_points},
+    text::{first_line, format_points, format_points_with_noun},
 };
 
 /// The maximum number of lines of a failure message that a card shows as its summary.
@@ -111,7 +111,7 @@ fn render_test_heading(test: &TestGrade) -> Markup {
         (done, _) => format!("{} of {done} runs failed; {rule}", test.failures().count()),
     };
     html! {
-        h3 { (title) " " span { (format_points(test.points)) " of " (format_points(test.points_max)) " points" } }
+        h3 { (title) " " span { (format_points(test.points)) " of " (format_points_with_noun(test.points_max)) } }
         p.runs { code { (test.name) } ": " (runs) }
     }
 }

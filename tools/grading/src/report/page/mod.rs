@@ -14,7 +14,7 @@ use super::redact;
 use crate::{
     final_score::FinalScore,
     result::{BuildOutcome, Grade},
-    text::{format_points, strip_control_characters},
+    text::{format_points, format_points_with_noun, strip_control_characters},
 };
 
 /// A content security policy that forbids all network requests. Inline scripts are allowed, because
@@ -96,8 +96,9 @@ fn render_document(name: &str, heading: Heading, body: &Markup) -> Vec<u8> {
     let name = strip_control_characters(name);
     let (large, small) = match heading {
         Heading::Points(points, most) => {
-            let of = most.map(|most| format!("of {} ", format_points(most))).unwrap_or_default();
-            (format_points(points), Some(format!("{of}points")))
+            let noun = if format_points(points) == "1" { "point" } else { "points" };
+            let of = most.map(|most| format!("of {}", format_points_with_noun(most)));
+            (format_points(points), Some(of.unwrap_or_else(|| noun.to_owned())))
         }
         Heading::Text(text) => (text.to_owned(), None),
     };
@@ -127,7 +128,7 @@ fn render_score_adjustments(score: &FinalScore) -> Markup {
     html! {
         @if !adjustments.is_empty() {
             p.standing {
-                @if let Some(tests) = score.tests { "The tests gave " (format_points(tests)) " points. " }
+                @if let Some(tests) = score.tests { "The tests gave " (format_points_with_noun(tests)) ". " }
                 (adjustments)
             }
         }

@@ -106,7 +106,8 @@ fn reported_totals_equal_the_sum_of_test_points() {
             crate::text::format_points(grade.totals().points_max),
         );
         let summary = render_report(&grade, "summary.md");
-        assert!(summary.contains(&format!(": {points} of {of} points\n")), "{summary}");
+        let noun = if of == "1" { "point" } else { "points" };
+        assert!(summary.contains(&format!(": {points} of {of} {noun}\n")), "{summary}");
         assert!(summary.contains(&format!("| all | {points} | {of} |")), "{summary}");
     }
 }

@@ -55,7 +55,7 @@ fn the_summary_has_a_row_per_part() {
         assert!(text.contains(row), "{row} is not in\n{text}");
     }
     let failure = "\
-## TestBasicAgree2B (2B): 0.33 of 1 points
+## TestBasicAgree2B (2B): 0.33 of 1 point
 
 ````text
 failed: 2 of 3 runs failed (rule: fraction)
