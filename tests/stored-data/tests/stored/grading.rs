@@ -70,3 +70,43 @@ fn grading_again_uses_the_class_list_and_keeps_the_earlier_grades() {
     let changes = run(&lab, 1, "grade-compare grades/outdated/1 grades");
     assert_contains_all(&changes, &["student-1001: 40.00 -> ", "student-1002: 30.00 -> "]);
 }
+
+/// A release that changes the tests grades everything again. The test avoids that build by marking
+/// the stored grades as those of the present tests.
+#[test]
+fn a_whole_folder_of_results_gives_the_same_points() {
+    let lab = LabRunner { folder: stored_data::unpack("8f9fa17e-grades") };
+    let path = |name: &str| lab.folder.path().join(name);
+    let read = |name: &str| fs::read_to_string(path(name)).expect("it exists");
+    let version_in = |file: &str| {
+        let text = read(file);
+        let (_, rest) = text.split_once("\"tests\": \"").expect("a version");
+        rest.split('"').next().unwrap_or_default().to_owned()
+    };
+    fs::create_dir(path("empty")).expect("a folder");
+    run(&lab, 0, "grade --submission=empty --out=trial --lab=2026-kvsrv1");
+    for entry in fs::read_dir(path("grades/graded")).expect("a folder").flatten() {
+        let file = format!("grades/graded/{}/grade.json", entry.file_name().display());
+        let marked = read(&file).replace(&version_in(&file), &version_in("trial/grade.json"));
+        fs::write(path(&file), marked).expect("written");
+    }
+    let imported = || {
+        let mut table =
+            csv::Reader::from_path(path("grades/grades-for-import.csv")).expect("a table");
+        table.records().flatten().map(|row| format!("{} {}", &row[0], &row[5])).collect::<Vec<_>>()
+    };
+    let expected = ["Ada Archer 32", "Ben Baker 35", "Cy Clark 40", "Ed Eaton 30"];
+    assert_eq!(imported(), expected);
+    let (table, command) = (
+        read("grades/grades.csv"),
+        "grade-all in --out=grades --lab=2026-kvsrv1 --policy=policy.toml --class=class.csv",
+    );
+    assert_contains_all(&run(&lab, 0, command), &["4 of them graded before"]);
+    assert_eq!(imported(), expected);
+    // That release recorded no hashes, so its tables may contain edits.
+    assert_eq!(read("grades/outdated/1/grades.csv"), table);
+
+    fs::create_dir(path("in/clarkcy_503_9006_lab-2")).expect("a folder");
+    run(&lab, 0, command);
+    assert_eq!(imported(), [expected[0], expected[1], expected[3]]);
+}
