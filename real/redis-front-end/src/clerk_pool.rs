@@ -13,23 +13,18 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use tokio::{
-    sync::{Semaphore, watch},
-    time::{Instant, timeout_at},
-};
+use tokio::sync::{Semaphore, watch};
 
 use crate::{
-    Batch, Frame, Step, Store, block_if_large, limits::PIPELINED_REPLY_BYTES_MAX,
-    retry_order::RetryOrder,
+    Batch, Frame, Step, Store, block_if_large, deadline::Deadline,
+    limits::PIPELINED_REPLY_BYTES_MAX, retry_order::RetryOrder,
 };
 
 /// The reply when it is unknown whether a write was executed. Unlike `TRYAGAIN`, this code does not
 /// make any client retry automatically.
 const OUTCOME_UNKNOWN_ERROR: &str = "UNCERTAIN no majority answered in time; the write may or \
-     may not take effect, and the next successful reply from this server shows whether it did";
-/// The reply when a command was not executed. Many clients retry on this code, which is safe.
-pub(crate) const NOT_EXECUTED_ERROR: &str =
-    "CLUSTERDOWN no majority answered in time; the command was not executed";
+     may not take effect, and the next successful read of its key from this server shows whether it \
+     did";
 /// The maximum number of timed-out writes whose no-ops are submitted concurrently. Without a
 /// majority, each no-op is retried indefinitely.
 const CONCURRENT_NO_OPS_MAX: usize = 16;
@@ -66,7 +61,7 @@ impl<C: Send + 'static> ClerkPool<C> {
     /// Waits until the client's earlier commands have completed, if there is a `retry_order`, and
     /// then until no timed-out write on `shard` can still be executed. An earlier command that has
     /// timed out counts as completed, but could otherwise take effect after this one.
-    async fn wait_for_turn(&self, shard: usize, retry_order: Option<&RetryOrder>) {
+    pub(crate) async fn wait_for_turn(&self, shard: usize, retry_order: Option<&RetryOrder>) {
         if let Some(retry_order) = retry_order {
             retry_order.wait_for_turn().await;
         }
@@ -87,17 +82,17 @@ impl<C: Send + 'static> ClerkPool<C> {
         store: &S,
         (shard, retry_order): (usize, Option<&RetryOrder>),
         batch: Batch,
-        deadline: Instant,
+        deadline: Deadline<'_>,
     ) -> Result<Vec<Frame>, Frame> {
-        match timeout_at(deadline, store.refusal(shard)).await {
-            Ok(None) => {}
-            Ok(Some(reason)) => return Err(Frame::Error(format!("CLUSTERDOWN {reason}"))),
-            Err(_) => return Err(Frame::Error(NOT_EXECUTED_ERROR.into())),
+        if let Some(reason) =
+            deadline.timeout(store.refusal(shard)).await.ok_or_else(Frame::not_executed)?
+        {
+            return Err(Frame::unavailable(&reason));
         }
         let turn = || self.wait_for_turn(shard, retry_order);
         let is_unsettled = self.unsettled.borrow().contains_key(&shard);
-        if is_unsettled && timeout_at(deadline, turn()).await.is_err() {
-            return Err(Frame::Error(NOT_EXECUTED_ERROR.into()));
+        if is_unsettled && deadline.timeout(turn()).await.is_none() {
+            return Err(Frame::not_executed());
         }
         let reused = self.lock_idle_clerks().pop();
         let mut clerk = reused.unwrap_or_else(|| store.clerk());
@@ -106,14 +101,14 @@ impl<C: Send + 'static> ClerkPool<C> {
         let submitted = match retry_order {
             Some(retry_order) => {
                 retry_order.count_local_attempt();
-                timeout_at(deadline, S::submit_in_turn(&mut clerk, batch, turn())).await
+                deadline.timeout(S::submit_in_turn(&mut clerk, batch, turn())).await
             }
-            None => timeout_at(deadline, S::submit(&mut clerk, batch)).await,
+            None => deadline.timeout(S::submit(&mut clerk, batch)).await,
         };
-        let Ok(output) = submitted else {
+        let Some(output) = submitted else {
             let Some(no_op) = no_op else {
                 self.lock_idle_clerks().push(clerk);
-                return Err(Frame::Error(NOT_EXECUTED_ERROR.into()));
+                return Err(Frame::not_executed());
             };
             self.unsettled.send_modify(|shards| *shards.entry(shard).or_default() += 1);
             tokio::spawn(self.clone().resolve_uncertain_write::<S>(shard, clerk, no_op));
@@ -163,10 +158,13 @@ mod tests {
         time::Duration,
     };
 
-    use tokio::sync::Notify;
+    use tokio::{sync::Notify, time::Instant};
 
     use super::*;
-    use crate::{Group, Term};
+    use crate::{
+        Group, Term,
+        deadline::{Arrival, ConnectionClock},
+    };
 
     /// A store whose clerks reply with their own number. A batch for the key `wait` blocks until
     /// the test releases it.
@@ -222,15 +220,16 @@ mod tests {
         clerks: &Arc<ClerkPool<<StoreWithNumberedClerks as Store>::Clerk>>,
         route: (usize, Option<&RetryOrder>),
         batch: Batch,
-    ) -> Result<i64, String> {
-        let deadline = Instant::now() + Duration::from_secs(1);
+    ) -> Result<i64, Frame> {
+        let clock = &ConnectionClock::default();
+        let deadline = Arrival { clock, time: Instant::now() }.deadline(Duration::from_secs(1));
         match clerks
             .execute(store, route, batch, deadline)
             .await
             .map(|mut answers| answers.remove(0))
         {
             Ok(Frame::Integer(number)) => Ok(number),
-            Err(Frame::Error(error_reply)) => Err(error_reply),
+            Err(error_reply) => Err(error_reply),
             other => panic!("{other:?}"),
         }
     }
@@ -242,8 +241,8 @@ mod tests {
         let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
         let execute_write =
             |shard, key| execute(&store, &clerks, (shard, None), batch_with_one_write(key));
-        assert_eq!(execute_write(0, "wait").await, Err(OUTCOME_UNKNOWN_ERROR.into()));
-        assert_eq!(execute_write(0, "k").await, Err(NOT_EXECUTED_ERROR.into()));
+        assert_eq!(execute_write(0, "wait").await, Err(Frame::Error(OUTCOME_UNKNOWN_ERROR.into())));
+        assert_eq!(execute_write(0, "k").await, Err(Frame::not_executed()));
         assert_eq!(execute_write(1, "k").await, Ok(1));
         store.release.notify_one();
         assert_eq!(execute_write(0, "k").await, Ok(0), "clerk 0 must be reused after its no-op");
@@ -259,7 +258,7 @@ mod tests {
     async fn a_timed_out_read_does_not_block_later_commands() {
         let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
         let read = Batch { routing_key: "wait".into(), steps: vec![Step::Get("wait".into())] };
-        assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_EXECUTED_ERROR.into()));
+        assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(Frame::not_executed()));
         assert_eq!(execute(&store, &clerks, (0, None), batch_with_one_write("k")).await, Ok(0));
     }
 }

@@ -6,6 +6,7 @@ use crate::{
     Command, ErrorReply, Frame, GlobalCommand, ReplyFormat, Step,
     encode::ProtocolVersion,
     limits::{ARGUMENTS_MAX, COMMAND_BYTES_MAX, TRANSACTION_TOO_LARGE},
+    redirects::Redirects,
     text,
 };
 
@@ -21,6 +22,7 @@ pub(crate) struct Client {
     pub(crate) has_quit: bool,
     /// Whether the client has sent `READONLY`, so that its reads are not redirected.
     pub(crate) reads_anywhere: bool,
+    pub(crate) redirects: Redirects,
     transaction: Option<Transaction>,
 }
 
@@ -62,6 +64,7 @@ impl Client {
             version: ProtocolVersion::Two,
             has_quit: false,
             reads_anywhere: false,
+            redirects: Redirects::default(),
             transaction: None,
         }
     }

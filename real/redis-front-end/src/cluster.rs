@@ -18,23 +18,25 @@ pub fn slot(key: &str) -> u16 {
 }
 
 /// Returns a `MOVED` redirect to the slot's leader. Waits until `deadline` for one to be elected.
-pub(crate) async fn redirect_to_leader<S: Store>(store: &S, slot: u16, deadline: Instant) -> Frame {
+///
+/// # Errors
+/// Returns the error reply for the client if the store refuses the slot, or no leader is known.
+pub(crate) async fn redirect_to_leader<S: Store>(
+    store: &S,
+    slot: u16,
+    deadline: Instant,
+) -> Result<Frame, Frame> {
     if let Ok(Some(reason)) = timeout_at(deadline, store.refusal(S::shard(slot))).await {
-        return Frame::Error(format!("CLUSTERDOWN {reason}"));
+        return Err(Frame::unavailable(&reason));
     }
     let has_slot = |group: &Group| group.slots.iter().any(|slots| slots.contains(&slot));
     let groups = groups_with_leaders(store, has_slot, deadline).await;
-    let Some(group) = groups.iter().find(|group| has_slot(group)) else {
-        let message = "CLUSTERDOWN this server knows no group that owns this key; the command was \
-                       not executed";
-        return Frame::Error(message.into());
-    };
-    Frame::Error(match leader(group).and_then(redis_address) {
-        Some((host, port)) => format!("MOVED {slot} {host}:{port}"),
-        None => {
-            "CLUSTERDOWN the group of this key has no leader; the command was not executed".into()
-        }
-    })
+    let refuse = |reason| Frame::unavailable(&format!("{reason}; the command was not executed"));
+    let group = groups.iter().find(|group| has_slot(group));
+    let group = group.ok_or_else(|| refuse("this server knows no group that owns this key"))?;
+    let address = leader(group).and_then(redis_address);
+    let (host, port) = address.ok_or_else(|| refuse("the group of this key has no leader"))?;
+    Ok(Frame::Error(format!("MOVED {slot} {host}:{port}")))
 }
 
 /// Returns the groups once every relevant group has a leader, or as they are at `deadline`. Some

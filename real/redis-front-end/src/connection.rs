@@ -22,6 +22,7 @@ use tokio::{
 use crate::{
     Frame, Store, block_if_large,
     client::Client,
+    deadline::{Arrival, ConnectionClock},
     dispatcher::{CommandFuture, Dispatcher, LocalOrderingKey, Reply},
     encode::{self, ProtocolVersion},
     limits::REPLY_BYTES_MAX,
@@ -75,7 +76,7 @@ impl<S: Store> Dispatcher<S> {
     pub async fn serve(self: Arc<Self>, stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
         let (reader, writer) = split(stream);
         let (mut reader, mut client) = (CommandReader::new(reader), Client::new());
-        let retry_order = RetryOrder::default();
+        let (retry_order, clock) = (RetryOrder::default(), ConnectionClock::default());
         let mut pipeline = Pipeline {
             dispatcher: &*self,
             writer,
@@ -96,11 +97,17 @@ impl<S: Store> Dispatcher<S> {
                     pipeline.send_all_replies(&mut reader).await?;
                     return Err(io::Error::new(io::ErrorKind::InvalidData, HTTP_ERROR));
                 }
-                Ok(Some((args, since))) if !client.has_quit => {
+                Ok(Some((args, time))) if !client.has_quit => {
+                    let arrival = Arrival { clock: &clock, time };
                     let bytes = args.iter().map(|arg| arg.len() + size_of::<Bytes>()).sum();
                     let is_pipelined = !pipeline.slots.is_empty();
                     let (slots, reply) = block_if_large(bytes, || {
-                        self.begin_command((&mut client, &retry_order), &args, since, is_pipelined)
+                        self.begin_command(
+                            (&mut client, &retry_order),
+                            &args,
+                            arrival,
+                            is_pipelined,
+                        )
                     });
                     pipeline.start_command(&mut reader, slots, (reply, client.version)).await?;
                 }
@@ -109,6 +116,9 @@ impl<S: Store> Dispatcher<S> {
                     pipeline.send_all_replies(&mut reader).await?;
                 }
                 Ok(_) => {
+                    if !reader.has_partial_command() {
+                        client.redirects.end_pipeline();
+                    }
                     if client.has_quit || !reader.read().await? {
                         return Ok(());
                     }

@@ -18,9 +18,10 @@ use tokio::{sync::RwLock, time::Instant};
 
 use crate::{
     Batch, Frame, LocalServer, Step, Store, Term,
-    clerk_pool::{ClerkPool, NOT_EXECUTED_ERROR},
+    clerk_pool::ClerkPool,
     client::{Client, CommandAction, QueuedCommand},
     cluster,
+    deadline::{Arrival, Deadline},
     limits::{LARGE_DATA_THRESHOLD_BYTES, STORE_FULL},
     parse,
     queue::WaitingCommand,
@@ -57,12 +58,6 @@ pub struct Dispatcher<S: Store> {
     /// The bytes written through this server since it last asked its group for the store's size.
     /// The local state may not include them yet.
     pub(crate) recently_written: AtomicUsize,
-}
-
-/// The slots of a command's keys, and the current term if this server is their leader.
-struct Route {
-    slots: Vec<u16>,
-    leader_term: Option<Term>,
 }
 
 /// The value that decides whether this server keeps two commands in order. If this server executes
@@ -109,14 +104,18 @@ impl<S: Store> Dispatcher<S> {
         }
     }
 
-    /// Returns the deadline of a read that arrived at `since`.
-    pub(crate) fn read_deadline(&self, since: Instant) -> Instant {
-        since + READ_TIMEOUT.max(self.options.write_timeout)
+    /// Returns the deadline of a read.
+    pub(crate) fn read_deadline<'a>(&self, arrival: Arrival<'a>) -> Deadline<'a> {
+        arrival.deadline(READ_TIMEOUT.max(self.options.write_timeout))
     }
 
-    /// Returns the deadline of a write that arrived at `since`, and may add `new_bytes`.
-    pub(crate) fn write_deadline(&self, since: Instant, new_bytes: usize) -> Instant {
-        since + self.options.write_timeout + TIME_PER_MEGABYTE * (new_bytes >> 20) as u32
+    /// Returns the deadline of a write that may add `new_bytes`.
+    pub(crate) fn write_deadline<'a>(
+        &self,
+        arrival: Arrival<'a>,
+        new_bytes: usize,
+    ) -> Deadline<'a> {
+        arrival.deadline(self.options.write_timeout + TIME_PER_MEGABYTE * (new_bytes >> 20) as u32)
     }
 
     /// Returns the current term if this server leads the group of `slot`, and tries itself first.
@@ -130,24 +129,22 @@ impl<S: Store> Dispatcher<S> {
         new_bytes > 0 && !self.local.has_room(written)
     }
 
-    /// Parses a command that arrived at `since`, and returns its slots and its reply.
-    /// `is_pipelined` means that other commands of this client are in flight.
+    /// Parses a command, and returns its slots and its reply. `is_pipelined` means that other
+    /// commands of this client are in flight.
     pub(crate) fn begin_command<'a>(
         &'a self,
         (client, retry_order): (&mut Client, &'a RetryOrder),
         args: &[Bytes],
-        since: Instant,
+        arrival: Arrival<'a>,
         is_pipelined: bool,
     ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
-        let task = client.handle_command(parse(args));
-        let arrival = (since, client.reads_anywhere);
-        match task {
+        match client.handle_command(parse(args)) {
             CommandAction::Reply(answer) => (Vec::new(), Reply::Ready(answer)),
             CommandAction::Global(command) => {
-                (Vec::new(), Reply::Alone(Box::pin(self.execute_global_command(command, since))))
+                (Vec::new(), Reply::Alone(Box::pin(self.execute_global_command(command, arrival))))
             }
             CommandAction::Data(mut step, format) if client.is_in_transaction() => {
-                let reply = match self.route(slice::from_mut(&mut step), arrival) {
+                let reply = match self.route(slice::from_mut(&mut step), client, arrival) {
                     Ok(_) => Reply::Ready(client.queue(QueuedCommand::Data(step, format))),
                     Err(error_reply) => {
                         client.abort_transaction();
@@ -159,7 +156,7 @@ impl<S: Store> Dispatcher<S> {
             CommandAction::Data(step, format) => self.begin_data_command(
                 vec![step],
                 arrival,
-                retry_order,
+                (client, retry_order),
                 is_pipelined,
                 move |mut answers| format.apply(answers.next().unwrap_or(Frame::Null)),
             ),
@@ -177,7 +174,7 @@ impl<S: Store> Dispatcher<S> {
                 self.begin_data_command(
                     steps,
                     arrival,
-                    retry_order,
+                    (client, retry_order),
                     is_pipelined,
                     move |mut answers| {
                         let answers = rest.into_iter().map(|command| match command {
@@ -191,102 +188,86 @@ impl<S: Store> Dispatcher<S> {
         }
     }
 
-    /// Like [`Dispatcher::begin_steps`], but keeps a pipeline from holding many large replies at
-    /// once. If the store is not sharded, leaves the execution to the connection's queue.
+    /// Routes `steps`, and prepares them like [`Dispatcher::begin_steps`], but keeps a pipeline from
+    /// holding many large replies at once. If the store is not sharded, leaves the execution to the
+    /// connection's queue.
     fn begin_data_command<'a>(
         &'a self,
         mut steps: Vec<Step>,
-        arrival: (Instant, bool),
-        retry_order: &'a RetryOrder,
+        arrival: Arrival<'a>,
+        (client, retry_order): (&mut Client, &'a RetryOrder),
         is_pipelined: bool,
         to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Clone + Send + 'a,
-    ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
-        if !S::IS_SHARDED && !steps.is_empty() {
-            let reply = self.route(&mut steps, arrival).map(|Route { slots, .. }| {
-                let batch = self.batch_with_stored_keys(steps, slots[0]);
-                let command = WaitingCommand::new(batch, slots[0], arrival.0, Box::new(to_reply));
-                Reply::InTurn(Box::new(command))
-            });
-            return (Vec::new(), reply.unwrap_or_else(|error_reply| error_reply));
-        }
-        let is_read = steps.iter().all(Step::is_read);
-        if !is_pipelined || !is_read && steps.iter().all(|step| step.returned_value_count() == 0) {
-            return self.begin_steps(steps, arrival, retry_order, false, to_reply);
-        }
-        if !is_read {
-            return match self.begin_steps(steps, arrival, retry_order, false, to_reply) {
-                (mut slots, Reply::Pending(write)) => {
-                    // Later commands for these slots wait, so that no value is held many times.
-                    slots.iter_mut().for_each(|(_, local_order)| *local_order = None);
-                    (slots, Reply::WriteWithValues(write))
-                }
-                answered => answered,
-            };
-        }
-        let (slots, first) =
-            match self.begin_steps(steps.clone(), arrival, retry_order, true, to_reply.clone()) {
-                (slots, Reply::Pending(first)) => (slots, first),
-                answered => return answered,
-            };
-        let command = Box::pin(async move {
-            match self
-                .begin_steps(steps, (Instant::now(), arrival.1), retry_order, false, to_reply)
-                .1
-            {
-                Reply::Ready(answer) => answer,
-                Reply::Pending(answer)
-                | Reply::Alone(answer)
-                | Reply::WriteWithValues(answer)
-                | Reply::Pipelined(answer, _) => answer.await,
-                Reply::InTurn(_) => unreachable!("`begin_steps` queues no command"),
-            }
-        });
-        (slots, Reply::Pipelined(first, command))
-    }
-
-    /// Prepares to execute `steps` atomically. `to_reply` converts their results to the reply.
-    fn begin_steps<'a>(
-        &'a self,
-        mut steps: Vec<Step>,
-        arrival: (Instant, bool),
-        retry_order: &'a RetryOrder,
-        is_pipelined: bool,
-        to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Send + 'a,
     ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
         if steps.is_empty() {
             return (Vec::new(), Reply::Ready(to_reply(Vec::new().into_iter())));
         }
-        let is_read = steps.iter().all(Step::is_read);
-        let new_bytes = steps.iter().map(Step::added_bytes_max).sum();
-        let deadline = match arrival {
-            (since, _) if is_read => self.read_deadline(since),
-            (since, _) => self.write_deadline(since, new_bytes),
-        };
-        let seems_full = self.seems_full_after(new_bytes);
-        if Instant::now() >= deadline {
-            return (Vec::new(), Reply::Ready(Frame::Error(NOT_EXECUTED_ERROR.into())));
-        }
-        let Route { slots, leader_term } = match self.route(&mut steps, arrival) {
-            Ok(route) => route,
+        let slot = match self.route(&mut steps, client, arrival) {
+            Ok(slot) => slot,
             Err(error_reply) => return (Vec::new(), error_reply),
         };
-        let slot = slots[0];
+        if !S::IS_SHARDED {
+            let batch = self.batch_with_stored_keys(steps, slot);
+            let command = WaitingCommand::new(batch, slot, arrival, Box::new(to_reply));
+            return (Vec::new(), Reply::InTurn(Box::new(command)));
+        }
+        let (route, is_read) = ((slot, retry_order), steps.iter().all(Step::is_read));
+        if !is_pipelined || !is_read && steps.iter().all(|step| step.returned_value_count() == 0) {
+            let (local_order, command) = self.begin_steps(steps, arrival, route, false, to_reply);
+            return (vec![(slot, local_order)], Reply::Pending(command));
+        }
+        if !is_read {
+            let (_, write) = self.begin_steps(steps, arrival, route, false, to_reply);
+            // Later commands for this slot wait, so that no value is held many times.
+            return (vec![(slot, None)], Reply::WriteWithValues(write));
+        }
+        let (local_order, first) =
+            self.begin_steps(steps.clone(), arrival, route, true, to_reply.clone());
+        let second = Box::pin(async move {
+            let arrival = Arrival { time: Instant::now(), ..arrival };
+            self.begin_steps(steps, arrival, route, false, to_reply).1.await
+        });
+        (vec![(slot, local_order)], Reply::Pipelined(first, second))
+    }
+
+    /// Prepares to execute `steps` atomically on one slot of a sharded store. `to_reply` converts
+    /// their results to the reply.
+    fn begin_steps<'a>(
+        &'a self,
+        steps: Vec<Step>,
+        arrival: Arrival<'a>,
+        (slot, retry_order): (u16, &'a RetryOrder),
+        is_pipelined: bool,
+        to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Send + 'a,
+    ) -> (LocalOrderingKey, CommandFuture<'a>) {
+        let is_read = steps.iter().all(Step::is_read);
+        let new_bytes = steps.iter().map(Step::added_bytes_max).sum();
+        let deadline = if is_read {
+            self.read_deadline(arrival)
+        } else {
+            self.write_deadline(arrival, new_bytes)
+        };
+        let seems_full = self.seems_full_after(new_bytes);
         let mut batch = self.batch_with_stored_keys(steps, slot);
         if is_pipelined || !is_read {
             batch.steps.insert(0, Step::Limits { is_pipelined });
         }
-        let leader_term = leader_term.filter(|_| S::TRIES_LOCAL_FIRST);
+        let leader_term = self.local_leader_term(slot);
         let appends_on_first_poll = !seems_full && new_bytes < LARGE_DATA_THRESHOLD_BYTES;
         let local_order = leader_term.filter(|_| appends_on_first_poll).map(|term| (term, is_read));
-        let reply = Reply::Pending(Box::pin(async move {
+        let command = Box::pin(async move {
+            arrival.record_start();
+            if deadline.has_passed() {
+                return Frame::not_executed();
+            }
             let retry_order = leader_term.and(Some(retry_order));
             match self.execute_batch(batch, (slot, retry_order), seems_full, deadline).await {
                 Ok(answers) => to_reply(answers.into_iter()),
                 Err(error) if error.is_postponed() && !is_read => Frame::Error(STORE_FULL.into()),
                 Err(error_reply) => error_reply,
             }
-        }));
-        (slots.into_iter().map(|slot| (slot, local_order)).collect(), reply)
+        });
+        (local_order, command)
     }
 
     /// Returns a batch of these steps, whose first key belongs to `slot`, with the keys in the form
@@ -310,52 +291,64 @@ impl<S: Store> Dispatcher<S> {
         batch: Batch,
         (slot, retry_order): (u16, Option<&RetryOrder>),
         seems_full: bool,
-        deadline: Instant,
+        deadline: Deadline<'_>,
     ) -> Result<Vec<Frame>, Frame> {
         if seems_full {
             let new_bytes = batch.steps.iter().map(Step::added_bytes_max).sum();
             match self.is_full(&batch.routing_key, new_bytes, deadline).await {
                 Some(false) => {}
                 Some(true) => return Err(Frame::postponed()),
-                None => return Err(Frame::Error(NOT_EXECUTED_ERROR.into())),
+                None => return Err(Frame::not_executed()),
             }
         }
-        let route = (S::shard(slot), retry_order);
-        let answers = self.clerks.execute(&self.store, route, batch, deadline).await?;
+        let shard = S::shard(slot);
+        let answers = self.clerks.execute(&self.store, (shard, retry_order), batch, deadline).await;
+        let answers = answers.inspect_err(|_| deadline.record_failure(shard))?;
+        deadline.record_success(shard);
         match answers.first() {
             Some(first) if first.is_postponed() || first.is_discarded() => Err(first.clone()),
             _ => Ok(answers),
         }
     }
 
-    /// Returns the slots of the steps' keys, and whether this server is their leader.
+    /// Returns the slot of the steps' first key.
     ///
     /// # Errors
     /// Returns the reply for the client if the keys span several slots of a sharded store, or if
     /// the client must be redirected.
-    fn route(
-        &self,
+    fn route<'a>(
+        &'a self,
         steps: &mut [Step],
-        (since, reads_anywhere): (Instant, bool),
-    ) -> Result<Route, Reply<'_>> {
-        let slots: Vec<u16> =
-            steps.iter_mut().flat_map(Step::keys_mut).map(|key| cluster::slot(key)).collect();
-        let first = slots[0];
-        if S::IS_SHARDED && slots.iter().any(|slot| *slot != first) {
+        client: &mut Client,
+        arrival: Arrival<'a>,
+    ) -> Result<u16, Reply<'a>> {
+        let is_write = !steps.iter().all(Step::is_read);
+        let mut slots = steps.iter_mut().flat_map(Step::keys_mut).map(|key| cluster::slot(key));
+        let slot = slots.next().expect("a client's step has a key");
+        if S::IS_SHARDED && slots.any(|other| other != slot) {
             let message = "CROSSSLOT Keys in request don't hash to the same slot";
             return Err(Reply::Ready(Frame::Error(message.into())));
         }
-        let leader_term = self.store.leader_term(first);
-        let may_forward =
-            !self.options.redirect || (reads_anywhere && steps.iter().all(Step::is_read));
-        if leader_term.is_none() && !may_forward {
-            let deadline = self.read_deadline(since);
-            return Err(Reply::Pending(Box::pin(cluster::redirect_to_leader(
-                &self.store,
-                first,
-                deadline,
-            ))));
+        if self.options.redirect && (is_write || !client.reads_anywhere) {
+            let is_leader = self.store.leader_term(slot).is_some();
+            if client.redirects.decide(S::shard(slot), is_leader, is_write, arrival.time) {
+                return Err(Reply::Pending(Box::pin(self.redirect(slot, arrival))));
+            }
         }
-        Ok(Route { slots, leader_term })
+        Ok(slot)
+    }
+
+    /// Returns the reply that redirects a client. It first waits until no timed-out write on the
+    /// slot's shard can still be executed, because the next server does not know about such writes.
+    async fn redirect(&self, slot: u16, arrival: Arrival<'_>) -> Frame {
+        arrival.record_start();
+        let (shard, deadline) = (S::shard(slot), self.read_deadline(arrival));
+        let redirect = match deadline.timeout(self.clerks.wait_for_turn(shard, None)).await {
+            Some(()) => cluster::redirect_to_leader(&self.store, slot, deadline.instant()).await,
+            None => Err(Frame::not_executed()),
+        };
+        redirect
+            .inspect_err(|_| deadline.record_failure(shard))
+            .unwrap_or_else(|error_reply| error_reply)
     }
 }

@@ -55,6 +55,21 @@ impl Frame {
         matches!(self, Frame::Error(text) if text == DISCARDED_ERROR)
     }
 
+    /// Returns the reply to a command that was not executed, because the store cannot serve it.
+    ///
+    /// Redis would use the code `CLUSTERDOWN`, on which some clients repeat a whole pipeline. That
+    /// is never known to be safe, because a server cannot see where a pipeline begins or ends. Its
+    /// writes may have been answered already, or may not have arrived yet. So this reply has a code
+    /// that no client retries.
+    pub(crate) fn unavailable(reason: &str) -> Frame {
+        Frame::Error(format!("UNAVAILABLE {reason}"))
+    }
+
+    /// Returns the reply to a command whose deadline has passed before it was executed.
+    pub(crate) fn not_executed() -> Frame {
+        Frame::unavailable("no majority answered in time; the command was not executed")
+    }
+
     /// Returns whether this is the result of a step for which the batch's reply had no room.
     pub(crate) fn is_too_large(&self) -> bool {
         matches!(self, Frame::Error(text) if text == REPLY_TOO_LARGE)

@@ -4,12 +4,13 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use futures::future::try_join_all;
-use tokio::time::Instant;
 
 use crate::{
     Batch, Dispatcher, Frame, GlobalCommand, Step, Store,
     client::REDIS_VERSION,
-    cluster, glob,
+    cluster,
+    deadline::{Arrival, Deadline},
+    glob,
     limits::{REPLY_BYTES_MAX, TOO_MANY_KEYS},
     text,
 };
@@ -21,13 +22,14 @@ impl<S: Store> Dispatcher<S> {
     pub(crate) async fn execute_global_command(
         &self,
         global_command: GlobalCommand,
-        since: Instant,
+        arrival: Arrival<'_>,
     ) -> Frame {
-        let deadline = self.read_deadline(since);
+        arrival.record_start();
+        let deadline = self.read_deadline(arrival);
         let answer = match global_command {
             GlobalCommand::Info(sections) => Ok(self.info_reply(&sections).await),
             GlobalCommand::Cluster(name) => {
-                Ok(self.cluster_reply(&name, since + self.options.write_timeout).await)
+                Ok(self.cluster_reply(&name, self.write_deadline(arrival, 0)).await)
             }
             GlobalCommand::Size => {
                 self.sum_over_shards(Step::Size, deadline).await.map(Frame::Integer)
@@ -76,9 +78,14 @@ impl<S: Store> Dispatcher<S> {
         Frame::Bulk(answer.join("\r\n"))
     }
 
-    async fn cluster_reply(&self, subcommand: &str, deadline: Instant) -> Frame {
-        let groups =
-            || cluster::groups_with_leaders(&self.store, |group| !group.slots.is_empty(), deadline);
+    async fn cluster_reply(&self, subcommand: &str, deadline: Deadline<'_>) -> Frame {
+        let groups = || {
+            cluster::groups_with_leaders(
+                &self.store,
+                |group| !group.slots.is_empty(),
+                deadline.instant(),
+            )
+        };
         match subcommand {
             "info" => cluster::cluster_info_reply(&self.store.groups().await),
             "myid" => Frame::bulk(self.local.status().await.name),
@@ -92,7 +99,11 @@ impl<S: Store> Dispatcher<S> {
     }
 
     /// Executes a read on every shard of this server's group.
-    async fn read_all_shards(&self, step: Step, deadline: Instant) -> Result<Vec<Frame>, Frame> {
+    async fn read_all_shards(
+        &self,
+        step: Step,
+        deadline: Deadline<'_>,
+    ) -> Result<Vec<Frame>, Frame> {
         let shard_key_prefixes = self.store.shard_key_prefixes().into_iter().enumerate();
         let shard_key_prefixes =
             shard_key_prefixes.filter_map(|(shard, routing_key)| Some((shard, routing_key?)));
@@ -108,10 +119,11 @@ impl<S: Store> Dispatcher<S> {
         &self,
         (shard, routing_key): (usize, String),
         step: Step,
-        deadline: Instant,
+        deadline: Deadline<'_>,
     ) -> Result<Frame, Frame> {
         let batch = Batch { routing_key, steps: vec![step] };
-        let answers = self.clerks.execute(&self.store, (shard, None), batch, deadline).await?;
+        let answers = self.clerks.execute(&self.store, (shard, None), batch, deadline).await;
+        let answers = answers.inspect_err(|_| deadline.record_failure(shard))?;
         Ok(answers.into_iter().next().unwrap_or(Frame::Null))
     }
 
@@ -123,7 +135,7 @@ impl<S: Store> Dispatcher<S> {
         &self,
         routing_key: &str,
         new_bytes: usize,
-        deadline: Instant,
+        deadline: Deadline<'_>,
     ) -> Option<bool> {
         let written = self.recently_written.swap(new_bytes, Ordering::Relaxed);
         let Some(limit) = self.local.size_limit() else { return Some(false) };
@@ -146,7 +158,7 @@ impl<S: Store> Dispatcher<S> {
     }
 
     /// Returns the sum of a step's results over all shards of this server's group.
-    async fn sum_over_shards(&self, step: Step, deadline: Instant) -> Result<i64, Frame> {
+    async fn sum_over_shards(&self, step: Step, deadline: Deadline<'_>) -> Result<i64, Frame> {
         let shards = self.read_all_shards(step, deadline).await?;
         Ok(shards
             .iter()
@@ -154,7 +166,7 @@ impl<S: Store> Dispatcher<S> {
             .sum())
     }
 
-    async fn keys_reply(&self, pattern: &Bytes, deadline: Instant) -> Result<Frame, Frame> {
+    async fn keys_reply(&self, pattern: &Bytes, deadline: Deadline<'_>) -> Result<Frame, Frame> {
         let shards = self.read_all_shards(Step::Keys, deadline).await?;
         if shards.iter().any(|shard| matches!(shard, Frame::Error(_))) {
             return Err(Frame::Error(TOO_MANY_KEYS.into()));
@@ -172,7 +184,7 @@ impl<S: Store> Dispatcher<S> {
         &self,
         cursor: u64,
         pattern: &Bytes,
-        deadline: Instant,
+        deadline: Deadline<'_>,
     ) -> Result<Frame, Frame> {
         let shard_key_prefixes = self.store.shard_key_prefixes();
         let (first, slot) = ((cursor >> SLOT_BITS) as usize, cursor as u16);
@@ -219,10 +231,15 @@ fn matching_keys<S: Store>(keys: Frame, pattern: &Bytes) -> Vec<Frame> {
 mod tests {
     use std::sync::{Arc, Mutex};
 
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt},
+        time::Instant,
+    };
 
     use super::*;
-    use crate::{ClientOptions, Group, NodeStatus, Term, store::FixedServer};
+    use crate::{
+        ClientOptions, Group, NodeStatus, Term, deadline::ConnectionClock, store::FixedServer,
+    };
 
     /// A store with four shards of 10 bytes each. Another group owns the second shard, and a scan
     /// of the first takes two steps.
@@ -294,19 +311,25 @@ mod tests {
         )
     }
 
+    /// Returns the arrival of a command that arrives now.
+    fn arrival(clock: &ConnectionClock) -> Arrival<'_> {
+        Arrival { clock, time: Instant::now() }
+    }
+
     /// Returns a deadline one second from now.
-    fn deadline_in_one_second() -> Instant {
-        Instant::now() + std::time::Duration::from_secs(1)
+    fn deadline_in_one_second(clock: &ConnectionClock) -> Deadline<'_> {
+        arrival(clock).deadline(std::time::Duration::from_secs(1))
     }
 
     /// A scan visits each shard once and then ends. Its pattern is matched against the keys as
     /// clients name them, not as they are stored.
     #[tokio::test(start_paused = true)]
     async fn a_scan_visits_all_shards() {
+        let clock = &ConnectionClock::default();
         let (dispatcher, mut cursor) = (dispatcher(0), 0);
         for keys in [vec![Frame::bulk("k")], Vec::new(), Vec::new(), Vec::new()] {
             let Frame::Array(answer) = dispatcher
-                .execute_global_command(GlobalCommand::Scan(cursor, "k*".into()), Instant::now())
+                .execute_global_command(GlobalCommand::Scan(cursor, "k*".into()), arrival(clock))
                 .await
             else {
                 panic!("expected an array")
@@ -320,7 +343,7 @@ mod tests {
         dispatcher
             .execute_global_command(
                 GlobalCommand::Scan((1 << SLOT_BITS) + 7, "*".into()),
-                Instant::now(),
+                arrival(clock),
             )
             .await;
         let received = dispatcher.store.received.lock().expect("not poisoned").clone();
@@ -332,10 +355,11 @@ mod tests {
     /// Some clients use `INFO` to find a server that accepts writes.
     #[tokio::test(start_paused = true)]
     async fn info_reports_master_only_if_the_server_accepts_writes() {
+        let clock = &ConnectionClock::default();
         let mut dispatcher = dispatcher(0);
         let info = async |dispatcher: &Dispatcher<ShardedStore>, section: &str| {
             let answer = dispatcher
-                .execute_global_command(GlobalCommand::Info(vec![section.into()]), Instant::now())
+                .execute_global_command(GlobalCommand::Info(vec![section.into()]), arrival(clock))
                 .await;
             let Frame::Bulk(answer) = answer else { panic!("expected a bulk string") };
             answer
@@ -352,21 +376,22 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_store_is_full_when_the_new_value_does_not_fit() {
+        let clock = &ConnectionClock::default();
         let [dispatcher, mut silent] = [40, 40].map(dispatcher);
         assert_eq!(
-            dispatcher.is_full("a", 10, deadline_in_one_second()).await,
+            dispatcher.is_full("a", 10, deadline_in_one_second(clock)).await,
             Some(false),
             "30 of 40 bytes are taken"
         );
-        assert_eq!(dispatcher.is_full("a", 11, deadline_in_one_second()).await, Some(true));
+        assert_eq!(dispatcher.is_full("a", 11, deadline_in_one_second(clock)).await, Some(true));
         assert_eq!(
-            dispatcher.is_full("b", 11, deadline_in_one_second()).await,
+            dispatcher.is_full("b", 11, deadline_in_one_second(clock)).await,
             Some(false),
             "another group owns that key"
         );
         silent.store.is_silent = true;
         assert_eq!(
-            silent.is_full("a", 10, deadline_in_one_second()).await,
+            silent.is_full("a", 10, deadline_in_one_second(clock)).await,
             None,
             "the group does not answer"
         );

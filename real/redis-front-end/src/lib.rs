@@ -12,7 +12,7 @@
 //! | `reader`, `parser`, `inline` | split the incoming bytes into lists of arguments |
 //! | `command`, `command_table` | [`parse`] the arguments into a [`Command`] |
 //! | `client` | tracks the connection's state, and queues the commands of a transaction |
-//! | `dispatcher` | routes the command, and sets its deadline |
+//! | `dispatcher`, `redirects`, `deadline` | route the command, and set its deadline |
 //! | `queue` | merges it with its neighbours in a pipeline, unless the store is sharded |
 //! | `clerk_pool`, `retry_order` | submit it to the store, and handle timeouts and retries |
 //! | `frame`, `encode` | represent and encode the reply |
@@ -28,6 +28,7 @@ mod cluster;
 mod command;
 mod command_table;
 mod connection;
+mod deadline;
 mod dispatcher;
 mod encode;
 mod frame;
@@ -38,6 +39,7 @@ pub mod limits;
 mod parser;
 mod queue;
 mod reader;
+mod redirects;
 mod retry_order;
 mod step;
 mod store;

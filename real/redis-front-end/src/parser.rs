@@ -66,6 +66,11 @@ impl Parser {
         Ok(Some(mem::take(&mut self.args)))
     }
 
+    /// Returns whether there is input that has not been returned as a command.
+    pub(crate) fn has_partial_command(&self) -> bool {
+        self.missing > 0 || !self.bytes.is_empty()
+    }
+
     /// Removes the next bulk string from the buffer, if it is complete.
     fn take_argument(&mut self) -> Result<Option<Bytes>, ErrorReply> {
         let length = match self.length {

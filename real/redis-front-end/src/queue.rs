@@ -14,15 +14,14 @@
 //!   clients add 30 MiB to those values in between.
 
 use std::{
+    cmp,
     collections::{HashMap, VecDeque},
     mem, vec,
 };
 
-use tokio::time::Instant;
-
 use crate::{
     Batch, Dispatcher, Frame, Step, Store,
-    clerk_pool::NOT_EXECUTED_ERROR,
+    deadline::{Arrival, Deadline},
     limits::{PIPELINED_REPLY_BYTES_MAX, STORE_FULL},
     retry_order::RetryOrder,
 };
@@ -39,17 +38,21 @@ pub(crate) struct WaitingCommand<'a> {
     batch: Batch,
     /// The slot of the command's first key.
     slot: u16,
-    /// When the command arrived.
-    since: Instant,
+    arrival: Arrival<'a>,
     step_count: usize,
     size: Size,
     to_reply: ToReply<'a>,
 }
 
 impl<'a> WaitingCommand<'a> {
-    pub(crate) fn new(mut batch: Batch, slot: u16, since: Instant, to_reply: ToReply<'a>) -> Self {
+    pub(crate) fn new(
+        mut batch: Batch,
+        slot: u16,
+        arrival: Arrival<'a>,
+        to_reply: ToReply<'a>,
+    ) -> Self {
         let size = batch.steps.iter_mut().map(Size::of).fold(Size::default(), Size::plus);
-        WaitingCommand { step_count: batch.steps.len(), batch, slot, since, size, to_reply }
+        WaitingCommand { step_count: batch.steps.len(), batch, slot, arrival, size, to_reply }
     }
 }
 
@@ -102,9 +105,6 @@ pub(crate) struct CommandQueue<'a> {
     merged_max: Option<usize>,
     /// Whether a batch that returns values has been postponed.
     has_large_values: bool,
-    /// When the store last answered. The time limit of a read starts again then, so that a long
-    /// pipeline of large values does not fail while it makes progress.
-    last_answer: Option<Instant>,
 }
 
 impl<'a> CommandQueue<'a> {
@@ -119,12 +119,13 @@ impl<'a> CommandQueue<'a> {
         dispatcher: &Dispatcher<S>,
         retry_order: &RetryOrder,
     ) -> Vec<Frame> {
+        self.commands[0].arrival.record_start();
         // The number of commands whose values have just been found to fit into one reply.
         let mut measured = None;
         loop {
             let count_max = measured.or(self.merged_max).unwrap_or(usize::MAX);
             let Some((count, size, deadline)) = self.choose_commands(dispatcher, count_max) else {
-                return self.fail(1, &Frame::Error(NOT_EXECUTED_ERROR.into()));
+                return self.fail(1, &Frame::not_executed());
             };
             let slot = self.commands[0].slot;
             let route = (slot, dispatcher.local_leader_term(slot).and(Some(retry_order)));
@@ -199,23 +200,23 @@ impl<'a> CommandQueue<'a> {
         &self,
         dispatcher: &Dispatcher<S>,
         count_max: usize,
-    ) -> Option<(usize, Size, Instant)> {
-        let (now, mut chosen) = (Instant::now(), None);
+    ) -> Option<(usize, Size, Deadline<'a>)> {
+        let mut chosen = None;
         for command in self.commands.iter().take(count_max) {
             let own_deadline = if command.size.has_write {
-                dispatcher.write_deadline(command.since, command.size.added_bytes)
+                dispatcher.write_deadline(command.arrival, command.size.added_bytes)
             } else {
-                dispatcher
-                    .read_deadline(command.since.max(self.last_answer.unwrap_or(command.since)))
+                dispatcher.read_deadline(command.arrival)
             };
             let (count, size, deadline) = chosen.unwrap_or((0, Size::default(), own_deadline));
             let size = size.plus(command.size);
-            if own_deadline <= now
+            if own_deadline.has_passed()
                 || count > 0 && size.argument_bytes.max(size.added_bytes) >= MERGED_BYTES_MAX
             {
                 break;
             }
-            chosen = Some((count + 1, size, deadline.min(own_deadline)));
+            let earliest = cmp::min_by_key(deadline, own_deadline, |deadline| deadline.instant());
+            chosen = Some((count + 1, size, earliest));
         }
         chosen
     }
@@ -249,7 +250,6 @@ impl<'a> CommandQueue<'a> {
         let fitting = replies.len() * MERGED_BYTES_MAX / reply_bytes.max(1);
         let doubled = self.merged_max.map_or(usize::MAX, |max| max.saturating_mul(2));
         self.merged_max = Some(fitting.clamp(1, doubled));
-        self.last_answer = Some(Instant::now());
         replies
     }
 
@@ -260,11 +260,7 @@ impl<'a> CommandQueue<'a> {
         // The error of a batch with writes describes those. Its reads cannot be repeated, because
         // they might then see a later write.
         let reply = |command: &WaitingCommand<'_>| {
-            if has_write && !command.size.has_write {
-                Frame::Error(NOT_EXECUTED_ERROR.into())
-            } else {
-                error.clone()
-            }
+            if has_write && !command.size.has_write { Frame::not_executed() } else { error.clone() }
         };
         commands.iter().map(reply).collect()
     }

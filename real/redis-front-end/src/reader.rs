@@ -15,8 +15,8 @@ const READ_BUFFER_BYTES_MIN: usize = 4 << 10;
 /// Reads within this interval share one arrival time.
 const ARRIVAL_GRANULARITY: Duration = Duration::from_millis(10);
 
-/// Reads commands and records when each arrived. Deadlines are measured from that time, because the
-/// client's timeout is already running while a command waits for earlier ones.
+/// Reads commands and records when each arrived, which their [deadlines](crate::deadline) depend
+/// on.
 pub(crate) struct CommandReader<R> {
     reader: R,
     parser: Parser,
@@ -51,6 +51,11 @@ impl<R: AsyncRead + Unpin> CommandReader<R> {
         }
         Ok(args
             .map(|args| (args, self.arrivals.front().map_or_else(Instant::now, |(_, time)| *time))))
+    }
+
+    /// Returns whether a part of a further command has arrived.
+    pub(crate) fn has_partial_command(&self) -> bool {
+        self.parser.has_partial_command()
     }
 
     /// Waits for more input. Returns `false` at the end of the stream.

@@ -304,8 +304,8 @@ async fn the_settings_take_effect() {
     let mut answer = String::new();
     client.read_to_string(&mut answer).await.expect("the server replies and disconnects");
     assert!(
-        answer.starts_with("-CLUSTERDOWN the group of this key has no leader"),
-        "expected CLUSTERDOWN, because the server must not forward the command, but got: {answer}"
+        answer.starts_with("-UNAVAILABLE the group of this key has no leader"),
+        "expected UNAVAILABLE, because the server must not forward the command, but got: {answer}"
     );
     server.kill();
 }

@@ -25,6 +25,8 @@ struct SlowStore<const SHARDED: bool> {
     /// it had removed its own.
     done: Arc<Mutex<Vec<usize>>>,
     term: Option<Term>,
+    /// When this server gains the leadership if `term` is `None`, or loses it otherwise.
+    leader_change: Option<Instant>,
     /// Whether every command fails locally and has to be retried at another server.
     fails: bool,
     /// The command, identified as in `done`, whose clerk skips the local attempt.
@@ -71,7 +73,8 @@ impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
     }
 
     fn leader_term(&self, _: u16) -> Option<Term> {
-        self.term
+        let has_changed = self.leader_change.is_some_and(|change| change <= Instant::now());
+        self.term.xor(has_changed.then_some(2))
     }
 
     async fn groups(&self) -> Vec<Group> {
@@ -230,7 +233,7 @@ async fn a_client_can_read_a_protocol_error_after_it_has_finished_sending() {
     connection.await.expect("not poisoned").expect_err("the connection ends with a protocol error");
 }
 
-/// A command that is rejected for lack of time must not be executed, because the client may retry
+/// A command that is rejected for lack of time must not be executed, because a program may retry
 /// it. Here an earlier command uses up all the time.
 #[tokio::test(start_paused = true)]
 async fn a_command_past_its_deadline_is_not_started() {
@@ -239,33 +242,39 @@ async fn a_command_past_its_deadline_is_not_started() {
     let store = SlowStore::<true> { times, term: Some(1), ..SlowStore::default() };
     let answers = pipeline_replies(store.clone(), &["SET k v", "GET k"]).await;
     assert!(answers[0].starts_with("-UNCERTAIN "), "{answers:?}");
-    assert!(answers[1].starts_with("-CLUSTERDOWN "), "{answers:?}");
+    assert!(answers[1].starts_with("-UNAVAILABLE "), "{answers:?}");
     // A late command must also be rejected after reads that timed out, which are not followed by a
     // no-op.
     let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT; 4].into()));
     let store = SlowStore::<true> { times: times.clone(), ..SlowStore::default() };
     let answers = self::pipeline_replies(store, &["GET k", "GET k", "SET k v"]).await;
-    assert!(answers[2].starts_with("-CLUSTERDOWN "), "{answers:?}");
-    assert_eq!(times.lock().expect("not poisoned").len(), 2, "only the reads should have started");
+    assert!(answers[2].starts_with("-UNAVAILABLE "), "{answers:?}");
+    assert_eq!(
+        times.lock().expect("not poisoned").len(),
+        3,
+        "only the first read should have started"
+    );
 }
 
-/// A follower forwards one command at a time. The second arrives after one second and waits for the
-/// first, and that wait must count towards its deadline.
+/// The writes start together, but each is answered three seconds after the one before.
 #[tokio::test(start_paused = true)]
-async fn a_deadline_is_measured_from_the_arrival_of_the_command() {
-    let times = Arc::new(Mutex::new([3 * SECOND, 3 * SECOND, Duration::ZERO].into()));
-    let (mut client, server) = duplex(1 << 10);
-    tokio::spawn(dispatcher(SlowStore::<true> { times, ..SlowStore::default() }).serve(server));
+async fn a_successful_reply_restarts_the_time_limit_of_concurrent_writes() {
+    let times = Arc::new(Mutex::new([3, 6, 9].map(|seconds| seconds * SECOND).into()));
+    let store = SlowStore::<true> { times, ..SlowStore::default() };
+    assert_eq!(pipeline_replies(store, &["SET a 1", "SET b 1", "SET c 1"]).await, ["+OK"; 4]);
+}
+
+/// Otherwise an outage would delay the replies until the client times out and repeats everything.
+#[tokio::test(start_paused = true)]
+async fn a_pipeline_waits_for_only_one_timeout() {
+    let times = Arc::new(Mutex::new([100 * SECOND; 4].into()));
+    let commands = ["SET k v", "PING", "GET k"].repeat(5);
     let start = Instant::now();
-    client.write_all(b"SET k 1\r\n").await.expect("the buffer has room");
-    tokio::time::sleep(SECOND).await;
-    client.write_all(b"SET k 2\r\n").await.expect("the buffer has room");
-    let mut answers = [0; "+OK\r\n-UNCERTAIN".len()];
-    client.read_exact(&mut answers).await.expect("the server replies");
-    assert_eq!(
-        (&answers, start.elapsed().as_secs()),
-        (b"+OK\r\n-UNCERTAIN", (SECOND + WRITE_TIMEOUT).as_secs())
-    );
+    pipeline_replies(SlowStore::<true> { times: times.clone(), ..Default::default() }, &commands)
+        .await;
+    let commands = ["SET k v", "INFO"].repeat(5);
+    pipeline_replies(SlowStore::<false> { times, ..Default::default() }, &commands).await;
+    assert_eq!(start.elapsed(), 2 * WRITE_TIMEOUT);
 }
 
 /// The connection's buffer is too small for both the commands and the replies, so the server must
@@ -417,9 +426,67 @@ async fn a_client_is_redirected_to_the_leader_for_its_key() {
             .remove(0)
     };
     assert_eq!(ask(None).await, "-MOVED 7629 10.0.0.7:2");
-    assert!(ask(None).await.starts_with("-CLUSTERDOWN "));
+    assert!(ask(None).await.starts_with("-UNAVAILABLE "));
     assert!(store.done.lock().expect("not poisoned").is_empty());
     assert_eq!(ask(Some(1)).await, "+OK");
+}
+
+/// Sends a pipeline to a server that redirects, and whose role changes while it waits in `CLUSTER
+/// NODES` for a leader to be known. Returns the replies to the writes before and after that.
+async fn replies_around_a_leader_change<const SHARDED: bool>(term: Option<Term>) -> Vec<String> {
+    let led = vec![Group {
+        slots: vec![0..=16383],
+        servers: vec![NodeStatus::for_test("a", "leader", "a:1")],
+    }];
+    let mut groups = VecDeque::from([Vec::new(), led.clone(), led.clone()]);
+    if term.is_none() {
+        groups.push_front(led);
+    }
+    let store = SlowStore::<SHARDED> {
+        times: Arc::new(Mutex::new([Duration::ZERO; 3].into())),
+        term,
+        leader_change: Some(Instant::now() + SECOND / 100),
+        groups: Arc::new(Mutex::new(groups)),
+        ..SlowStore::default()
+    };
+    let dispatcher = dispatcher_with_redirect_option(store, true);
+    let mut lines =
+        pipeline_replies_from(dispatcher, &["SET k 1", "CLUSTER NODES", "SET k 2"]).await;
+    lines.pop();
+    lines.into_iter().filter(|line| line.starts_with(['+', '-'])).collect()
+}
+
+/// Rust's `redis` repeats a whole pipeline if any of its replies is `MOVED`.
+#[tokio::test(start_paused = true)]
+async fn the_writes_of_a_pipeline_are_all_redirected_or_all_executed() {
+    for (term, reply) in [(Some(1), "+OK"), (None, "-MOVED 7629 a:1")] {
+        let lab_3 = replies_around_a_leader_change::<false>(term).await;
+        let lab_4 = replies_around_a_leader_change::<true>(term).await;
+        assert_eq!([lab_3, lab_4], [[reply; 2]; 2]);
+    }
+}
+
+/// The server loses its leadership during a write, whose no-op is executed two seconds after the
+/// timeout. Until then, a read at the next leader could miss a write that still takes effect.
+#[tokio::test(start_paused = true)]
+async fn a_redirect_waits_until_an_uncertain_write_is_settled() {
+    let servers = vec![NodeStatus::for_test("a", "leader", "a:1")];
+    let store = SlowStore::<false> {
+        times: Arc::new(Mutex::new([2 * WRITE_TIMEOUT, 2 * SECOND].into())),
+        term: Some(1),
+        leader_change: Some(Instant::now() + SECOND),
+        groups: Arc::new(Mutex::new([vec![Group { slots: vec![0..=16383], servers }]].into())),
+        ..SlowStore::default()
+    };
+    let (mut client, server) = duplex(1 << 10);
+    tokio::spawn(dispatcher_with_redirect_option(store.clone(), true).serve(server));
+    for (command, code) in [("SET k v\r\n", "-UNCERTAIN "), ("GET k\r\n", "-MOVED ")] {
+        client.write_all(command.as_bytes()).await.expect("the buffer has room");
+        let mut reply = Vec::with_capacity(1 << 10);
+        client.read_buf(&mut reply).await.expect("the server replies");
+        assert!(reply.starts_with(code.as_bytes()), "{}", reply.escape_ascii());
+    }
+    assert_eq!(*store.done.lock().expect("not poisoned"), [0], "the no-op must come first");
 }
 
 /// The commands before the request are answered, and nothing in its body is executed.

@@ -21,7 +21,7 @@ fn commands_are_refused_exactly_while_there_is_no_group() {
         controller.newest().await;
         for _ in 0..2 {
             for command in ["SET k v", "STRLEN k"] {
-                assert_eq!(client.call(command).await, format!("-CLUSTERDOWN {NO_GROUP_MESSAGE}"));
+                assert_eq!(client.call(command).await, format!("-UNAVAILABLE {NO_GROUP_MESSAGE}"));
             }
             controller.join(BTreeMap::from([(1, names("a"))])).await.expect("the gid is absent");
             assert_eq!(client.call("STRLEN k").await, ":0");

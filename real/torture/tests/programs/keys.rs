@@ -123,7 +123,7 @@ fn a_write_fails_before_the_client_times_out_if_there_is_no_majority() {
     let timeout = Duration::from_secs(1);
     let followers = || (0..3).filter(|id| *id != leader).map(|id| &group.servers[id]);
     followers().for_each(|server| server.signal("STOP"));
-    for (value, code) in [("x", "UNCERTAIN"), ("y", "CLUSTERDOWN")] {
+    for (value, code) in [("x", "UNCERTAIN"), ("y", "UNAVAILABLE")] {
         let start = std::time::Instant::now();
         let refusal = client.append::<_, _, ()>("k", value).expect_err("there is no majority");
         assert!(start.elapsed() < timeout, "{code} came after {:?}", start.elapsed());

@@ -208,7 +208,7 @@ async fn send_and_classify_reply(
         Ok(Err(refusal)) if refusal.starts_with("UNCERTAIN ") => {
             CommandOutcome::Unknown { is_connected: true }
         }
-        Ok(Err(refusal)) if refusal.starts_with("CLUSTERDOWN ") => CommandOutcome::Refused,
+        Ok(Err(refusal)) if refusal.starts_with("UNAVAILABLE ") => CommandOutcome::Refused,
         Ok(Err(refusal)) => panic!("a client got an unexpected error reply: {refusal}"),
         Err(_) => CommandOutcome::Unknown { is_connected: false },
     }

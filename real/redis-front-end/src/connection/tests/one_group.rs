@@ -128,6 +128,6 @@ async fn a_key_that_is_read_repeatedly_does_not_split_a_pipeline() {
 #[tokio::test(start_paused = true)]
 async fn after_a_timeout_only_the_writes_of_that_batch_are_uncertain() {
     let (replies, batches) = run(&["SET stuck 1", "GET a", "SET b 1", "INFO x", "SET c 1"]).await;
-    assert_eq!(replies, "-UNCERTAIN -CLUSTERDOWN -UNCERTAIN  -CLUSTERDOWN +OK");
+    assert_eq!(replies, "-UNCERTAIN -UNAVAILABLE -UNCERTAIN  -UNAVAILABLE +OK");
     assert!(batches.iter().all(String::is_empty), "{batches:?}");
 }
