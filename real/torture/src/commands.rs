@@ -135,7 +135,7 @@ impl Model for RedisModel {
 
 /// Returns whether the server reports that it has not executed the request.
 pub fn is_refusal(answer: &BytesFrame) -> bool {
-    matches!(answer, BytesFrame::Error(text) if text.starts_with("CLUSTERDOWN "))
+    matches!(answer, BytesFrame::Error(text) if text.starts_with("UNAVAILABLE "))
 }
 
 fn describe_reply(answer: &BytesFrame) -> String {
@@ -259,7 +259,7 @@ mod tests {
     #[test]
     fn a_refused_command_has_changed_nothing() {
         let refused = BytesFrame::Error(
-            "CLUSTERDOWN the group of this key has no leader; the command was not executed".into(),
+            "UNAVAILABLE the group of this key has no leader; the command was not executed".into(),
         );
         let history = |found: BytesFrame| {
             let answers = [("SET K N", refused.clone()), ("GET K", found)];

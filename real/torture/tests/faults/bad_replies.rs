@@ -89,7 +89,7 @@ fn a_server_of_lab_4_survives_a_refused_query() {
             start_single_server(&wiring, registration.guarded_controller(), wiring.make_end());
         let front_end = lab_4_front_end(&server, vec![refusing], wiring.make_end());
         let reply = RedisClient::connect(&front_end).call("STRLEN k").await;
-        assert!(reply.starts_with("-CLUSTERDOWN "), "{reply}");
+        assert!(reply.starts_with("-UNAVAILABLE "), "{reply}");
     });
 }
 

@@ -14,3 +14,4 @@ mod slow_follower;
 mod stored_types;
 #[path = "../../../../tests/labs-as-libraries/tests/faults/unreadable_types.rs"]
 mod unreadable_types;
+mod whole_pipelines;
