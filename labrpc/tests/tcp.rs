@@ -10,7 +10,7 @@ use std::{
 
 use labrpc::{
     Server, Service,
-    tcp::{CALL_MAX, Listener, Party},
+    tcp::{CALL_MAX, Listener, PROTOCOL, Party},
 };
 use tarpc::{context, server::Serve};
 use tokio::{
@@ -227,7 +227,7 @@ async fn a_connection_is_not_evicted_after_its_greeting() {
             idle_connections
                 .push(TcpStream::connect(&address).await.expect("the server is listening"));
         }
-        // The oldest idle connection receives the server's greeting, and is then closed.
+        // The oldest idle connection is closed.
         idle_connections[0].read_to_end(&mut Vec::new()).await.expect("the connection is closed");
         counter.may_reply.notify_one();
         idle_connections
@@ -244,12 +244,10 @@ async fn the_server_disconnects_a_peer_that_sends_invalid_data() {
     for garbage in [&[0xFF; 4][..], &[0, 0, 0, 2, 0xFF, 0xFF]] {
         let mut stream =
             BufReader::new(TcpStream::connect(&address).await.expect("the server is listening"));
-        let mut greeting = String::new();
-        stream.read_line(&mut greeting).await.expect("the server sends a greeting");
-        stream
-            .write_all(&[greeting.as_bytes(), garbage].concat())
-            .await
-            .expect("the server is listening");
+        let greeting = format!("6.824-labrpc 1 {PROTOCOL} test client\n");
+        stream.write_all(greeting.as_bytes()).await.expect("the server is listening");
+        stream.read_line(&mut String::new()).await.expect("the server sends a greeting");
+        stream.write_all(garbage).await.expect("the server is listening");
         let end = tokio::time::timeout(CALL_MAX, stream.read_to_end(&mut Vec::new())).await;
         // The connection may end with either EOF or a reset.
         drop(end.expect("the server closes the connection"));
