@@ -19,7 +19,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
-    Party,
+    GREETING_MAX, Party,
     connection::{MESSAGE_TAG, Packet, UNENCODABLE_REPLY},
     greeting,
 };
@@ -43,6 +43,17 @@ pub async fn next_connection(socket: &TcpListener) -> (TcpStream, SocketAddr) {
         |error| tracing::warn!("cannot accept a connection: {error}"),
     )
     .await
+}
+
+/// Waits for the first byte from a new client, without consuming it. Returns `None` if the client
+/// disconnects or stays silent for [`GREETING_MAX`], as a health check or a port scan does.
+///
+/// # Cancel safety
+/// The future changes nothing, so it can be dropped at any time.
+pub async fn peek_first_byte(stream: &TcpStream) -> Option<u8> {
+    let mut first = [0];
+    let count = tokio::time::timeout(GREETING_MAX, stream.peek(&mut first)).await.ok()?.ok()?;
+    (count > 0).then_some(first[0])
 }
 
 /// A socket that accepts connections from other processes, created by [`Party::listen`].
@@ -103,13 +114,17 @@ impl RecentConnections {
     }
 }
 
-/// Exchanges greetings on a new connection, and then serves it until it is closed.
+/// Exchanges greetings on a new connection, and then serves it until it is closed. A connection
+/// that sends nothing is closed without an error.
 async fn serve_connection(
     stream: TcpStream,
     us: &Party,
     server: Arc<Server>,
     evicted: CancellationToken,
 ) -> io::Result<()> {
+    if evicted.run_until_cancelled(peek_first_byte(&stream)).await.flatten().is_none() {
+        return Ok(());
+    }
     let greeted = evicted.run_until_cancelled(async {
         let mut wire = us.accept(stream).await?;
         let name = greeting::exchange_greetings(&mut wire, us).await?;

@@ -56,7 +56,7 @@ use std::{
 
 pub use crate::frames::Wire;
 pub use greeting::{BadName, PROTOCOL};
-pub use listener::{Listener, next_connection};
+pub use listener::{Listener, next_connection, peek_first_byte};
 pub use tls::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Tls};
 
 use futures::future::BoxFuture;

@@ -33,6 +33,8 @@ pub use settings::{CLUSTER, DEFAULT_WRITE_TIMEOUT_MS, Settings, address, paths};
 
 /// The exit code for invalid arguments or an invalid configuration. Other errors exit with 1.
 const USAGE_EXIT_CODE: u8 = 2;
+/// The exit code after a panic.
+const PANIC_EXIT_CODE: u8 = 101;
 
 /// An error in the arguments or the configuration. It makes the program exit with code 2.
 #[derive(Debug)]
@@ -72,22 +74,25 @@ where
         runtime.shutdown_background();
         outcome
     });
-    match outcome {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => match error.downcast_ref::<clap::Error>() {
+    let code = outcome.as_ref().map_or_else(exit_code, |()| 0);
+    log::flush_before_exit(code);
+    if let Err(error) = outcome {
+        match error.downcast_ref::<clap::Error>().map(clap::Error::print) {
+            Some(Ok(())) => {}
             // If printing the error fails, just exit with 1.
-            Some(error) => error
-                .print()
-                .map_or(ExitCode::FAILURE, |()| ExitCode::from(error.exit_code() as u8)),
-            None => {
-                eprintln!("error: {error:#}");
-                if error.is::<Usage>() {
-                    ExitCode::from(USAGE_EXIT_CODE)
-                } else {
-                    ExitCode::FAILURE
-                }
-            }
-        },
+            Some(Err(_)) => return ExitCode::FAILURE,
+            None => eprintln!("error: {error:#}"),
+        }
+    }
+    ExitCode::from(code)
+}
+
+/// Returns the exit code of a program that has ended with this error.
+fn exit_code(error: &anyhow::Error) -> u8 {
+    match error.downcast_ref::<clap::Error>() {
+        Some(error) => error.exit_code() as u8,
+        None if error.is::<Usage>() => USAGE_EXIT_CODE,
+        None => 1,
     }
 }
 
@@ -96,7 +101,8 @@ where
 fn exit_on_panic() {
     let print_panic = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {
+        log::flush_before_exit(PANIC_EXIT_CODE);
         print_panic(panic);
-        std::process::exit(101);
+        std::process::exit(PANIC_EXIT_CODE.into());
     }));
 }

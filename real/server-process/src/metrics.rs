@@ -18,7 +18,14 @@ pub(crate) const TOO_MANY_CLIENTS_RESPONSE: &str =
 
 /// Answers one HTTP request, and closes the connection.
 pub(crate) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> io::Result<()> {
-    let path = tokio::time::timeout(REQUEST_TIMEOUT, read_request_path(&mut wire)).await??;
+    let mut bytes = Vec::new();
+    let path =
+        tokio::time::timeout(REQUEST_TIMEOUT, read_request_path(&mut wire, &mut bytes)).await;
+    // A connection that has sent nothing is a health check, and not an error.
+    if bytes.is_empty() {
+        return Ok(());
+    }
+    let path = path??;
     // Ignore the query parameters that Prometheus may add.
     let (status, text) = match path.as_deref().and_then(|path| path.split('?').next()) {
         Some("/metrics") => (
@@ -35,13 +42,15 @@ pub(crate) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> 
     wire.shutdown().await
 }
 
-/// Reads a request and returns its path, or `None` if the method is not GET.
-async fn read_request_path(wire: &mut Box<dyn Wire>) -> io::Result<Option<String>> {
-    let mut bytes = Vec::new();
-    while wire.read_buf(&mut bytes).await? > 0 && bytes.len() <= REQUEST_BYTES_MAX {
+/// Reads a request into `bytes` and returns its path, or `None` if the method is not GET.
+async fn read_request_path(
+    wire: &mut Box<dyn Wire>,
+    bytes: &mut Vec<u8>,
+) -> io::Result<Option<String>> {
+    while wire.read_buf(bytes).await? > 0 && bytes.len() <= REQUEST_BYTES_MAX {
         let mut headers = [httparse::EMPTY_HEADER; REQUEST_HEADERS_MAX];
         let mut request = httparse::Request::new(&mut headers);
-        if request.parse(&bytes).map_err(io::Error::other)?.is_complete() {
+        if request.parse(bytes).map_err(io::Error::other)?.is_complete() {
             return Ok(request.path.filter(|_| request.method == Some("GET")).map(str::to_owned));
         }
     }
@@ -132,7 +141,8 @@ mod tests {
             drop(client);
         };
         let mut wire: Box<dyn Wire> = Box::new(server);
-        tokio::join!(read_request_path(&mut wire), client_task).0
+        let mut bytes = Vec::new();
+        tokio::join!(read_request_path(&mut wire, &mut bytes), client_task).0
     }
 
     #[tokio::test]
@@ -151,17 +161,18 @@ mod tests {
         requested_path(&pieces[..3]).await.expect_err("the end is missing");
     }
 
-    /// A connection that sends no request must not count towards the connection limit forever.
+    /// A connection with an incomplete request must not count towards the limit forever.
     #[tokio::test(start_paused = true)]
     async fn waiting_for_a_request_times_out() {
         let (persister, end) =
             (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
         let raft = DurableRaft::on_storage(vec![end], 0, persister.clone(), apply_channel().0);
         let reporter = StatusReporter { name: "me".into(), raft, redis: None };
-        let (_client, server) = duplex(1);
+        let (mut client, server) = duplex(1);
+        client.write_all(b"G").await.expect("the buffer has room");
         let client_task =
             tokio::time::timeout(2 * REQUEST_TIMEOUT, serve(Box::new(server), reporter)).await;
-        let silence = client_task.expect("it ends").expect_err("no request was sent");
+        let silence = client_task.expect("it ends").expect_err("the request is incomplete");
         assert_eq!(silence.kind(), io::ErrorKind::TimedOut);
     }
 
@@ -170,7 +181,7 @@ mod tests {
     async fn an_endless_request_is_rejected() {
         let (mut client, server) = duplex(REQUEST_BYTES_MAX);
         let reader = tokio::spawn(async move {
-            read_request_path(&mut (Box::new(server) as Box<dyn Wire>)).await
+            read_request_path(&mut (Box::new(server) as Box<dyn Wire>), &mut Vec::new()).await
         });
         client
             .write_all(&[b'x'; 4 * REQUEST_BYTES_MAX])

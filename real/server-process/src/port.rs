@@ -8,10 +8,10 @@ use std::{
 };
 
 use anyhow::Context;
-use labrpc::tcp::{GREETING_MAX, Party, Wire, next_connection};
+use labrpc::tcp::{Party, Wire, next_connection, peek_first_byte};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tokio::{
-    net::{TcpListener, TcpStream, lookup_host},
+    net::{TcpListener, lookup_host},
     sync::Semaphore,
 };
 
@@ -19,6 +19,8 @@ use crate::Usage;
 
 /// The maximum number of concurrent clients, if the limit on open files allows that many.
 const CLIENTS_MAX: usize = 10_000;
+/// The first byte of a TLS handshake.
+const TLS_HANDSHAKE: u8 = 0x16;
 
 /// Raises the limit on open files, and returns how many clients may connect. Clients get at most
 /// half of the file descriptors, because the server must exit if its storage cannot open a file.
@@ -28,13 +30,6 @@ fn clients_max() -> usize {
         Ok(limit)
     });
     own.map_or(CLIENTS_MAX, |limit| CLIENTS_MAX.min(limit as usize / 2))
-}
-
-/// Returns whether the client begins with a TLS handshake.
-async fn is_tls_client(stream: &TcpStream) -> io::Result<bool> {
-    let mut first = [0];
-    tokio::time::timeout(GREETING_MAX, stream.peek(&mut first)).await??;
-    Ok(first == [0x16])
 }
 
 /// A port that is bound but not served yet.
@@ -135,12 +130,14 @@ impl BoundPort {
             let (party, handle) = (self.party.clone(), handle.clone());
             tokio::spawn(async move {
                 let connection = async {
-                    let wire = if allows_plaintext && !is_tls_client(&stream).await? {
-                        Box::new(stream)
-                    } else {
-                        party.accept(stream).await?
-                    };
-                    handle(wire).await
+                    // A Redis client without TLS may stay silent for any time.
+                    if allows_plaintext || party.is_secure() {
+                        let Some(first) = peek_first_byte(&stream).await else { return Ok(()) };
+                        if allows_plaintext && first != TLS_HANDSHAKE {
+                            return handle(Box::new(stream)).await;
+                        }
+                    }
+                    handle(party.accept(stream).await?).await
                 };
                 // Most clients simply disconnect, which is not worth a warning.
                 let is_disconnect = |error: &io::Error| {
@@ -164,7 +161,10 @@ impl BoundPort {
 
 #[cfg(test)]
 mod tests {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt},
+        net::TcpStream,
+    };
 
     use super::*;
 
@@ -218,18 +218,5 @@ mod tests {
         assert_eq!(&connect().await.1, b"full");
         drop(first);
         while &connect().await.1 != b"here" {}
-    }
-
-    /// A connection that sends nothing must not count towards the connection limit forever.
-    #[tokio::test(start_paused = true)]
-    async fn waiting_for_the_first_byte_times_out() {
-        let port = open_test_port("127.0.0.1:0").await;
-        let _silent = TcpStream::connect(port.address().expect("the socket is bound"))
-            .await
-            .expect("the server is listening");
-        let (stream, _) = port.socket.accept().await.expect("the client has connected");
-        let result = tokio::time::timeout(2 * GREETING_MAX, is_tls_client(&stream)).await;
-        let silence = result.expect("there is a limit").expect_err("the client sends nothing");
-        assert_eq!(silence.kind(), ErrorKind::TimedOut);
     }
 }

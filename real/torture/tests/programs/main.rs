@@ -16,6 +16,7 @@ mod health;
 mod identity;
 mod keys;
 mod large;
+mod logging;
 mod order;
 mod procedures;
 mod redis_comparison;
