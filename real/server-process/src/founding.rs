@@ -67,7 +67,7 @@ impl FoundedPart {
 /// The result of [`found_group`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Founding {
-    /// The group is new, and has a leader.
+    /// The group is new, and has a leader. Several concurrent calls may all get this result.
     Done,
     /// The server at this position already belongs to a founded group, so nothing was changed.
     AlreadyFounded(usize),

@@ -38,7 +38,7 @@ fn nothing_is_served_before_init_and_every_error_names_it() {
         assert!(error.to_string().contains(&advice), "{error}");
 
         let init = [&target[..], &["--timeout=60", "init"]].concat();
-        assert_eq!(kvctl_output(&init), "founded");
+        assert_eq!(kvctl_output(&init), "the group is now founded");
         if let Some(shards) = &shards {
             kvctl_output(&[&target[..], &["join", "1", &shards.addresses()]].concat());
         }

@@ -26,7 +26,7 @@ pub(crate) async fn run(connection: &ConnectionArgs) -> anyhow::Result<()> {
         founding => founding?,
     };
     connection.print_result(&json!({ "founded": founding == Founding::Done }), || match founding {
-        Founding::Done => "founded".into(),
+        Founding::Done => "the group is now founded".into(),
         Founding::AlreadyFounded(server) => format!(
             "the server at {} already belongs to a founded group, so nothing was changed",
             addresses[server]
