@@ -316,7 +316,10 @@ pub(crate) fn kvctl_error(arguments: &[&str]) -> String {
 /// Founds the group that `kvctl` reaches with these arguments.
 pub(crate) fn init(target: &[&str]) {
     let timeout = WAIT_MAX.as_secs().to_string();
-    assert_eq!(kvctl_output(&[target, &["--timeout", &timeout, "init"]].concat()), "founded");
+    assert_eq!(
+        kvctl_output(&[target, &["--timeout", &timeout, "init"]].concat()),
+        "the group is now founded"
+    );
 }
 
 /// Waits until `kvctl status` with these arguments succeeds, and returns the output of that run.
