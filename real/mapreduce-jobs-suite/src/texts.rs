@@ -133,14 +133,13 @@ async fn all_encodings_give_the_same_results(sim: Sim) {
     rig.report_passed();
 }
 
-/// Goal: `grep:` searches a file that is not valid text, and reports the position and the reason.
-/// Method: every program that reads files is given a file in Latin-1.
+/// Goal: an application that needs no text gets a file that is not valid text, and a note reports
+/// the position and the reason. Method: every program that reads files is given a file in Latin-1.
 async fn invalid_text_is_reported(sim: Sim) {
     let rig = JobHarness::new(&sim, "not text");
     let file = [rig.write_input("latin1", b"one\ncaf\xe9 noir\n")];
-    let (app, note) = ("grep:noir", "note: ../latin1, line 2: byte 0xE9 is not UTF-8");
-    let expected = ["../latin1: caf\u{FFFD} noir (1x)"];
-    check_sequential_and_distributed_output(&rig, app, &file, SPLIT_OPTIONS, &expected).await;
+    let (app, note) = ("early_exit", "note: ../latin1, line 2: byte 0xE9 is not UTF-8");
+    check_sequential_and_distributed_output(&rig, app, &file, &[], &["../latin1 1"]).await;
     let mut sequential = rig.start("mrsequential", &[app, &file[0]]);
     let status = sequential.wait_for_exit().await;
     ExpectedExit::success(&[note]).check(&rig, &sequential, Some(status));

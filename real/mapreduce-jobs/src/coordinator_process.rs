@@ -58,6 +58,8 @@ pub struct Options {
     pub journal: Option<PathBuf>,
     /// The number of workers to tell about the end of the job, including any that connect late.
     pub workers: usize,
+    /// Whether to accept workers whose executables differ from that of the job's first worker.
+    pub mix_builds: bool,
 }
 
 /// Runs the job. Returns when the job is done and all workers have learned that, or have had a
@@ -77,6 +79,7 @@ pub async fn run(options: Options) -> Result<Summary> {
     let held = Held::begin(job.number)?;
     let listener = Listener::bind(&options.listen, &held.place).await?;
     let journal = Journal::open(options.journal.as_deref())?;
+    held.place.record_mixed_builds(options.mix_builds)?;
     // This call fails if the checkpoint cannot be written. It comes after all other checks, so that
     // no file is removed for a job that is then refused.
     let done = job.begin(&held.place)?;

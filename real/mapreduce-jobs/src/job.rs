@@ -267,6 +267,11 @@ impl Job {
         if new.is_empty() && !done.is_empty() {
             return Ok(());
         }
+        if durable.is_empty() && !new.is_empty() {
+            // A finished task must not outlast the record of the program that ran it.
+            place.choice_files().iter().try_for_each(|file| flush(file))?;
+            flush(place.own())?;
+        }
         new.iter().try_for_each(|&task| self.flush_files(task, place))?;
         if is_complete(&done) {
             self.publish_staged_results(place)?;

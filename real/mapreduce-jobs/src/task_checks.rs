@@ -2,6 +2,8 @@
 
 use std::{
     collections::BTreeSet,
+    env,
+    fs::File,
     io,
     path::PathBuf,
     sync::{
@@ -12,6 +14,7 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use nix::sys::signal::{Signal, raise};
+use xxhash_rust::xxh64::Xxh64;
 
 use crate::{
     Application, Split,
@@ -21,11 +24,18 @@ use crate::{
     workplace::{RecordedInputs, Workplace},
 };
 
-/// Protects a job from a worker with another application, and from inputs that change. Also
-/// protects the user's files from the job.
+/// Why a worker is refused whose executable differs from that of the job's first worker.
+const OTHER_BUILD: &str = "this job was begun by another build of the worker, so its results could \
+    mix two versions of the application. Start the job again without its checkpoint. If both builds \
+    compute the same results, pass --mix-builds to mrcoordinator instead";
+
+/// Protects a job from a worker with another application or build, and from inputs that change.
+/// Also protects the user's files from the job.
 pub(crate) struct TaskChecks {
     /// The name and argument of the application, if they are known.
     app_name: Option<String>,
+    /// The hash of this process's executable.
+    build: String,
     /// For tests: counts down the renames until the worker kills itself.
     renames_left: Option<AtomicU32>,
     /// The inputs for which a note about their contents has already been printed.
@@ -35,12 +45,19 @@ pub(crate) struct TaskChecks {
 }
 
 impl TaskChecks {
-    pub(super) fn new(app_name: Option<String>, die_before_rename: Option<u32>) -> Self {
+    pub(super) fn new(app_name: Option<String>, die_before_rename: Option<u32>) -> Result<Self> {
+        let build = hash_own_executable().context("cannot read this worker's executable")?;
         let renames_left = die_before_rename.map(AtomicU32::new);
-        Self { app_name, renames_left, noted: Mutex::default(), inputs: Mutex::default() }
+        Ok(Self {
+            app_name,
+            build,
+            renames_left,
+            noted: Mutex::default(),
+            inputs: Mutex::default(),
+        })
     }
 
-    /// Fails if the job and this worker run different applications.
+    /// Fails if the job and this worker run different applications or builds.
     pub(crate) fn require_same_application(&self, place: &Workplace) -> Result<()> {
         match self.application_mismatch(place).context("cannot record the application")? {
             Some(mismatch) => bail!(mismatch),
@@ -48,16 +65,18 @@ impl TaskChecks {
         }
     }
 
-    /// Returns an explanation if the job and this worker run different applications.
+    /// Returns an explanation if the job and this worker run different applications or builds.
     pub(super) fn application_mismatch(&self, place: &Workplace) -> io::Result<Option<String>> {
-        let Some(ours) = &self.app_name else { return Ok(None) };
-        let theirs = place.choose_application(ours)?;
-        Ok((theirs != *ours).then(|| {
-            format!(
-                "this job runs `{theirs}`, but this worker runs `{ours}`; the first worker of a job chooses \
-                 its application"
-            )
-        }))
+        if let Some(ours) = &self.app_name
+            && let theirs = place.choose_application(ours)?
+            && theirs != *ours
+        {
+            return Ok(Some(format!(
+                "this job runs `{theirs}`, but this worker runs `{ours}`; the first worker of a job \
+                 chooses its application"
+            )));
+        }
+        Ok((!place.accepts_build(&self.build)?).then(|| OTHER_BUILD.into()))
     }
 
     /// Reads a split for the application. Fails if it is not the text that the application needs.
@@ -103,4 +122,13 @@ impl TaskChecks {
             raise(Signal::SIGKILL).expect("a process can end itself");
         }
     }
+}
+
+/// Returns a hash of this process's executable, which contains the application's code.
+fn hash_own_executable() -> io::Result<String> {
+    // On Linux, this path leads to the running program even after a build has replaced its file.
+    let mut file = File::open("/proc/self/exe").or_else(|_| File::open(env::current_exe()?))?;
+    let mut hasher = Xxh64::new(0);
+    io::copy(&mut file, &mut hasher)?;
+    Ok(format!("{:016x}", hasher.digest()))
 }

@@ -55,7 +55,8 @@ pub struct Options {
 /// Works for the coordinator until the job is over.
 ///
 /// # Errors
-/// If there is no coordinator, or the job has failed.
+/// Fails if there is no coordinator, the job has failed, or the job was begun by a worker with
+/// another executable.
 ///
 /// # Cancel safety
 /// If the future is dropped, a running task may still write its files, but is not reported. The
@@ -112,7 +113,7 @@ async fn run_with_app_name(
         app,
         combine: options.combine,
         open_max: read_max,
-        checks: TaskChecks::new(app_name, options.die_before_rename),
+        checks: TaskChecks::new(app_name, options.die_before_rename)?,
     };
     let finder =
         JobFinder { options, start_wait, over: AtomicBool::new(false), missed: AtomicU64::new(0) };

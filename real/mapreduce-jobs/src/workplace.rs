@@ -42,6 +42,10 @@ const INPUTS_FILE: &str = "inputs";
 const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
 /// The file that records the name and argument of the job's application.
 const APPLICATION_FILE: &str = "application";
+/// The file that records the hash of the executable of the job's workers.
+const BUILD_FILE: &str = "build";
+/// An empty file that allows workers with any executable.
+const MIXED_BUILDS_FILE: &str = "mixed-builds";
 
 /// Where the files of a job are.
 #[derive(Clone, Debug)]
@@ -81,6 +85,22 @@ impl Workplace {
             .write_all(&INPUTS_TAG.encode(inputs)?)
             .context("cannot write files in this directory")?;
         pending.publish()
+    }
+
+    /// Records whether workers with different executables may take part.
+    pub(crate) fn record_mixed_builds(&self, are_allowed: bool) -> Result<()> {
+        let path = self.own.join(MIXED_BUILDS_FILE);
+        match (are_allowed, path.exists()) {
+            (true, false) => File::create(path).map(drop),
+            (false, true) => fs::remove_file(path),
+            _ => Ok(()),
+        }
+        .context("cannot write files in this directory")
+    }
+
+    /// Returns the files that record the job's application and build, once a worker has chosen them.
+    pub(crate) fn choice_files(&self) -> [PathBuf; 2] {
+        [APPLICATION_FILE, BUILD_FILE].map(|name| self.own.join(name))
     }
 
     /// Returns the path of the file that map task `map` writes for reduce task `reduce`.
@@ -136,7 +156,18 @@ impl Workplace {
     /// Returns the job's application. The first worker to call this makes `proposed` the
     /// application. The choice outlasts a restart of the coordinator, as the finished tasks do.
     pub(crate) fn choose_application(&self, proposed: &str) -> std::io::Result<String> {
-        let path = self.own.join(APPLICATION_FILE);
+        self.choose(APPLICATION_FILE, proposed)
+    }
+
+    /// Returns whether a worker with this build may take part. The first worker to call this
+    /// chooses the job's build, as for the application.
+    pub(crate) fn accepts_build(&self, build: &str) -> std::io::Result<bool> {
+        Ok(self.choose(BUILD_FILE, build)? == build || self.own.join(MIXED_BUILDS_FILE).exists())
+    }
+
+    /// Returns the contents of the file `name`, which is created with `proposed` if it is missing.
+    fn choose(&self, name: &str, proposed: &str) -> std::io::Result<String> {
+        let path = self.own.join(name);
         if !path.exists() {
             let readable = fs::Permissions::from_mode(0o666);
             let mut file = tempfile::Builder::new().permissions(readable).tempfile_in(&self.own)?;

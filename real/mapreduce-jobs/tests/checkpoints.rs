@@ -10,7 +10,12 @@ const WORKER: &str = env!("CARGO_BIN_EXE_mrworker");
 
 #[test]
 fn a_job_resumes_without_repeating_its_finished_task() {
-    let folder = stored_data::unpack("4f94beab-mapreduce");
+    resume_and_check("4f94beab-mapreduce");
+    resume_and_check("8f9fa17e-mapreduce");
+}
+
+fn resume_and_check(archive: &str) {
+    let folder = stored_data::unpack(archive);
     let command = |program: &str, arguments: &str| {
         let mut command = Command::new(program);
         command.args(arguments.split(' ')).current_dir(folder.path());

@@ -63,6 +63,7 @@ fn coordinator_options(reduces: u32) -> coordinator::Options {
         keep: false,
         journal: None,
         workers: 0,
+        mix_builds: false,
     }
 }
 
@@ -554,7 +555,7 @@ fn a_worker_waits_for_a_coordinator_that_is_starting() {
 fn a_job_fails_on_input_that_is_not_the_text_that_its_application_needs() {
     let place = JobDirectory::new();
     let latin_1: &[u8] = b"one\ncaf\xe9 noir\n";
-    let mut cases = vec![("wc", latin_1), ("indexer", latin_1), ("grep:café", latin_1)];
+    let mut cases = vec![("wc", latin_1), ("indexer", latin_1), ("grep:caf. noir", latin_1)];
     // These are UTF-16 without a byte order mark, UTF-32, truncated UTF-16, and the start of gzip.
     for bytes in [&b"h\0i\0"[..], b"\xff\xfe\0\0h\0\0\0", b"\xff\xfeh\0i", b"\x1f\x8b\x08\0"] {
         cases.extend(["wc", "indexer", "grep:h"].map(|app| (app, bytes)));

@@ -206,6 +206,34 @@ fn the_application_and_its_argument_survive_a_restart() {
 }
 
 #[test]
+fn a_rebuilt_worker_resumes_a_job_only_if_builds_may_be_mixed() {
+    let directory = WorkingDirectory::new();
+    let arguments = ["--checkpoint=save", "--reducers=1", "a", "b"];
+    let coordinator = directory.start(COORDINATOR, &arguments);
+    let worker = ["wc", "--threads=1", "--retry=20"];
+    let start_and_die = |program: &str, rename: &str| {
+        let arguments = [&worker[..], &["--die-before-rename", rename]].concat();
+        directory.start(program, &arguments).0.wait().unwrap().code()
+    };
+    assert_eq!(start_and_die(WORKER_PROGRAM, "2"), None);
+    drop(coordinator);
+    // Another process writes the copies. If this one did, a process that another test starts could
+    // inherit the open file, which then could not be executed.
+    let script = "cp \"$0\" copy && cp copy rebuilt && echo >> rebuilt";
+    directory.start("sh", &["-c", script, WORKER_PROGRAM]).expect_exit_code(0);
+    let [copy, rebuilt] =
+        ["copy", "rebuilt"].map(|name| directory.path(name).display().to_string());
+    let coordinator = directory.start(COORDINATOR, &arguments);
+    directory.start(&rebuilt, &worker).expect_failure("another build");
+    assert_eq!(start_and_die(&copy, "1"), None, "a copy must get a task");
+    drop(coordinator);
+    let coordinator = directory.start(COORDINATOR, &[&arguments[..], &["--mix-builds"]].concat());
+    directory.start(&rebuilt, &worker).expect_exit_code(0);
+    coordinator.expect_exit_code(0);
+    assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
+}
+
+#[test]
 fn an_address_with_a_host_and_a_port_uses_tcp() {
     let directory = WorkingDirectory::new();
     let mut coordinator = directory.start(COORDINATOR, &["--listen=127.0.0.1:0", "a", "b"]);

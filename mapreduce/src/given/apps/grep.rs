@@ -44,9 +44,9 @@ impl Application for Grep {
         true
     }
 
-    /// In another encoding, only the expression's ASCII characters would be found.
+    /// Even an ASCII expression would miss lines, because `.` and `\w` match no invalid byte.
     fn needs_valid_utf8(&self) -> bool {
-        !self.expression.as_str().is_ascii()
+        true
     }
 }
 

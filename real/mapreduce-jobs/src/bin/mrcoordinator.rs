@@ -34,6 +34,9 @@ struct Arguments {
     /// Save progress to FILE, so that a coordinator restarted with the same arguments can resume
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
+    /// Accept workers whose executables differ, because you know that they compute the same results
+    #[arg(long)]
+    mix_builds: bool,
     /// Give a task to another worker if it is not reported within SECS seconds
     #[arg(long, value_name = "SECS", default_value = "10", value_parser = command::seconds, env = "MR_TIMEOUT", hide_env = true)]
     timeout: Duration,
@@ -78,6 +81,7 @@ fn main() -> ExitCode {
             keep: arguments.keep,
             journal: arguments.journal,
             workers: arguments.workers,
+            mix_builds: arguments.mix_builds,
         };
         let summary = command::runtime()?.block_on(coordinator::run(options))?;
         if arguments.json {

@@ -32,6 +32,7 @@ fn server() -> (Arc<Server>, TempDir) {
         keep: false,
         journal: None,
         workers: 0,
+        mix_builds: false,
     };
     let job = Job::plan(&options).expect("a file to read");
     let place = Workplace::of(folder.path(), job.number);
