@@ -1,5 +1,5 @@
 //! The line that each side sends first on a connection: `6.824-labrpc 1 PROTOCOL CLUSTER NAME`. A
-//! peer that sends anything else is disconnected.
+//! peer that sends anything else is disconnected. A server waits for the client to begin.
 //!
 //! Early releases send `0.1.0` as PROTOCOL. A release that supports several protocols lists them
 //! all, for example `2,3`, and both sides then use the newest one that they have in common.

@@ -46,7 +46,7 @@
 //! | [`Split`] | the input of one map task, which is normally a whole file |
 //! | `Workplace` | the paths of the job's temporary, intermediate and output files |
 //! | `JobFinder` | how a worker finds the coordinator and the `Workplace` |
-//! | `TaskChecks` | checks for a wrong application or build, a changed input, or a user's file in the way |
+//! | `TaskChecks` | checks for a wrong program, a changed input, or a user's file in the way |
 //! | `Statistics` | counts for the progress display, and of connections, which decide whether another worker is admitted and when the coordinator exits |
 //!
 //! # Performance

@@ -98,7 +98,7 @@ impl Workplace {
         .context("cannot write files in this directory")
     }
 
-    /// Returns the files that record the job's application and build, once a worker has chosen them.
+    /// Returns the files in which the first worker records the job's application and build.
     pub(crate) fn choice_files(&self) -> [PathBuf; 2] {
         [APPLICATION_FILE, BUILD_FILE].map(|name| self.own.join(name))
     }

@@ -188,9 +188,9 @@ impl<S: Store> Dispatcher<S> {
         }
     }
 
-    /// Routes `steps`, and prepares them like [`Dispatcher::begin_steps`], but keeps a pipeline from
-    /// holding many large replies at once. If the store is not sharded, leaves the execution to the
-    /// connection's queue.
+    /// Routes `steps`, and prepares them like [`Dispatcher::begin_steps`], but keeps a pipeline
+    /// from holding many large replies at once. If the store is not sharded, leaves the execution
+    /// to the connection's queue.
     fn begin_data_command<'a>(
         &'a self,
         mut steps: Vec<Step>,

@@ -92,8 +92,8 @@ fn a_client_that_repeats_whole_pipelines_repeats_no_write() {
     assert_eq!(lengths, [":1"; 8]);
 }
 
-/// Each request to the leader takes 0.2 s. Lab 3 needs one for each thousand commands, and Lab 4 one
-/// for each command.
+/// Each request to the leader takes 0.2 s. Lab 3 needs one for each thousand commands, and Lab 4
+/// one for each command.
 #[test]
 fn a_pipeline_may_take_longer_than_the_time_limit_of_a_write() {
     for (lab, count) in [(3, 8000), (4, 40)] {
