@@ -8,8 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 
-/// The bits that are set in every provisional id. Such an id replaces no directory.
-const PROVISIONAL_BITS: DirectoryId = 0xffff_ffff_0000_0000;
+/// The upper bits of an id, which show its kind. The other bits are random. An id of neither kind
+/// is the original one, or was drawn in data format 4.
+const KIND_BITS: DirectoryId = 0xff_ffff << 40;
+/// The kind of an id that replaces no directory.
+const PROVISIONAL_KIND: DirectoryId = 0xff_ffff << 40;
+/// The kind of an id that all peers store before its directory takes part.
+const FINAL_KIND: DirectoryId = 0xff_fffe << 40;
 
 /// The id that a server reports to have found for a peer whose directory has been replaced. No
 /// directory has this id.
@@ -17,16 +22,16 @@ pub(super) const REPLACED: DirectoryId = 1;
 
 /// Returns the id that a recovering server uses until it is allowed to replace its predecessor.
 pub(super) fn provisional_id(random: u64) -> DirectoryId {
-    random | PROVISIONAL_BITS
+    PROVISIONAL_KIND | (random & !KIND_BITS)
 }
 
-/// Returns an id that is neither provisional nor reserved.
+/// Returns the id with which a recovering server replaces its predecessor.
 pub(super) fn final_id(random: u64) -> DirectoryId {
-    random >> 2 | 1 << 62
+    FINAL_KIND | (random & !KIND_BITS)
 }
 
 pub(super) fn is_provisional(directory: DirectoryId) -> bool {
-    directory & PROVISIONAL_BITS == PROVISIONAL_BITS
+    directory & KIND_BITS == PROVISIONAL_KIND
 }
 
 /// The final directory ids that are known for each server, each with whether it has been replaced.
@@ -35,26 +40,26 @@ pub(super) fn is_provisional(directory: DirectoryId) -> bool {
 pub(super) struct Directories(BTreeMap<ServerId, BTreeMap<DirectoryId, bool>>);
 
 impl Directories {
-    /// Returns whether another directory has taken the place of this one.
+    /// Returns whether another directory has taken the place of this one. An unknown id from before
+    /// ids were stored is older than any known one.
     pub(super) fn is_replaced(&self, server: ServerId, directory: DirectoryId) -> bool {
-        let has_successor = |known: &BTreeMap<_, _>| {
-            directory == ORIGINAL_DIRECTORY || known.get(&directory) == Some(&true)
-        };
+        let is_old = ![PROVISIONAL_KIND, FINAL_KIND].contains(&(directory & KIND_BITS));
+        let has_successor = |known: &BTreeMap<_, _>| *known.get(&directory).unwrap_or(&is_old);
         directory == REPLACED || self.0.get(&server).is_some_and(has_successor)
     }
 
     /// Notes that `server` has had this directory.
     pub(super) fn insert(&mut self, server: ServerId, directory: DirectoryId) {
-        if directory != ORIGINAL_DIRECTORY {
+        if directory != ORIGINAL_DIRECTORY && !self.is_replaced(server, directory) {
             self.0.entry(server).or_default().entry(directory).or_default();
         }
     }
 
-    /// Notes that this directory replaces all others of `server`.
+    /// Notes that this directory replaces all others of `server`, unless it is itself replaced.
     pub(super) fn insert_replacement(&mut self, server: ServerId, directory: DirectoryId) {
-        self.insert(server, directory);
-        for (id, is_replaced) in self.0.get_mut(&server).into_iter().flatten() {
-            *is_replaced |= *id != directory;
+        let known = self.0.entry(server).or_default();
+        if !*known.entry(directory).or_default() {
+            known.iter_mut().for_each(|(id, is_replaced)| *is_replaced = *id != directory);
         }
     }
 

@@ -459,12 +459,7 @@ impl Recovery {
             }
             (peer.directory, peer.directory_changes) = (directory, peer.directory_changes + 1);
         }
-        let is_replaced = directory.is_some_and(|id| self.directories.is_replaced(from, id));
-        peer.latest = Some(answer);
-        peer.foreign = is_foreign.then_some(identity);
-        peer.is_silent = is_foreign || is_replaced;
-        peer.is_verified = !peer.is_silent;
-        if let Some(directory) = directory.filter(|&id| !is_provisional(id) && !is_replaced) {
+        if let Some(directory) = directory.filter(|&id| !is_provisional(id)) {
             if membership == Membership::Recovering {
                 self.directories.insert_replacement(from, directory);
             } else if answer.found_directory == Some(self.record.directory) {
@@ -472,6 +467,11 @@ impl Recovery {
                 self.directories.insert(from, directory);
             }
         }
+        let is_replaced = directory.is_some_and(|id| self.directories.is_replaced(from, id));
+        peer.latest = Some(answer);
+        peer.foreign = is_foreign.then_some(identity);
+        peer.is_silent = is_foreign || is_replaced;
+        peer.is_verified = !peer.is_silent;
         !is_foreign
     }
 
@@ -531,8 +531,8 @@ impl Recovery {
             core.observe_term(core.state().0 + 1, now);
         }
         self.record = self.record.marked_as_recovering();
-        // A replaced ID must not be used again, and `final_id` drops the two lowest bits.
-        self.directory_seed = self.directory_seed.wrapping_add(4);
+        // A replaced ID must not be used again.
+        self.directory_seed = self.directory_seed.wrapping_add(1);
         self.record.directory = provisional_id(self.directory_seed);
         self.copy = self.copy.min(CopyState::Incomplete);
         self.unsaved = Some(self.record);

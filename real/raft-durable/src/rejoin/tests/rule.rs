@@ -231,7 +231,7 @@ fn an_empty_server_founds_no_group_until_that_is_allowed() {
 fn a_server_without_a_group_id_forwards_no_command_to_a_stranger() {
     let mut recovery = Recovery::new(1, Record::new(Membership::Empty, 3).into(), 1, false);
     let mut core = Core::new(1, 3, Saved::default(), 1, Time::ZERO);
-    let found = [None, Some(0), Some(provisional_id(5))].map(|found_directory| {
+    let found = [None, Some(0), Some(provisional_id(2))].map(|found_directory| {
         let answer = Answer { found_directory, ..member_answer(5, (5, 8)) };
         recovery.handle_state_reply(recovery.asked_at(0), 0, answer.into(), &mut core, Time::ZERO);
         recovery.may_forward_to(0)
@@ -292,6 +292,8 @@ fn a_new_directory_is_confirmed_only_once_the_old_one_is_stored_as_replaced() {
     let mut restarted = ServerUnderTest::start(server.recovery.saved_note().clone());
     (0..10).for_each(|_| restarted.deliver_answers([Some(old), None]));
     assert_eq!(restarted.found_directory(old.record), Some(REPLACED));
+    // The server never saw this id, which a directory has drawn in data format 4.
+    assert_eq!(restarted.found_directory(Record { directory: 8, ..old.record }), Some(REPLACED));
     assert!(!restarted.recovery.may_follow_leader() && !restarted.recovery.has_found(1, 0));
 }
 
