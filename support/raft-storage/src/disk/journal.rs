@@ -139,13 +139,18 @@ pub(super) fn read_data_directory(
     let is_copy = origin::is_copy(folder)
         .map_err(|source| Reason::io(format!("read {ORIGIN_FILE_NAME}"), source))?
         .unwrap_or(lacks_origin);
-    // In earlier formats, a crash could leave the previous log beside the new one.
-    if logs.len() > 1 && (format >= STRICT_FORMAT || is_copy) {
-        return Err(Reason::Mixed { first: log_name(logs[0]), second: log });
+    let (position, note) = read_note(folder, &names)?;
+    if let [.., previous, _] = logs[..] {
+        // In earlier formats, a crash could leave the previous log beside the new one.
+        let is_after_crash = format < STRICT_FORMAT && !is_copy;
+        // A backup that is refreshed in place keeps its old logs, but gets the newest note.
+        let is_refreshed = is_copy && (previous + 1..=number).contains(&position.0);
+        if !is_after_crash && !is_refreshed {
+            return Err(Reason::Mixed { first: log_name(previous), second: log });
+        }
     }
     let snapshot =
         label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
-    let (position, note) = read_note(folder, &names)?;
     let is_shortened = (number, length as u64) < position;
     Ok(RecoveredData {
         changes,

@@ -72,7 +72,8 @@ pub enum Reason {
     /// The directory has two logs, so files of another moment have been copied into it.
     #[error(
         "{first} and {second} are from different moments, as if a backup had been copied over the present files. \
-         Nothing was changed. To restore the backup, move this directory aside and copy the backup into an empty one"
+         Nothing was changed. To restore the backup, move this directory aside and copy the backup into an empty one. \
+         To continue from {second} instead, delete all other logs"
     )]
     Mixed {
         /// The name of the log with the lower number.

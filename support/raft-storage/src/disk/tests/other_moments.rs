@@ -28,6 +28,18 @@ fn a_backup_that_was_copied_over_the_present_files_is_refused_unchanged() {
     }
 }
 
+#[tokio::test]
+async fn a_backup_that_was_refreshed_in_place_opens_at_its_newest_state() {
+    let (folder, backup) = (temporary_folder(), temporary_folder());
+    for head in ["first", "second"] {
+        let persister = open_persister(folder.path()).replaceable();
+        persister.save(change(head, 0..0, &[]));
+        persister.close().await;
+        write_files(backup.path(), &read_all_files(folder.path()));
+    }
+    assert_eq!(open_persister(backup.path()).raft_state().head, "second");
+}
+
 #[test]
 fn two_logs_of_format_4_are_refused_only_in_a_copy() {
     let (folder, copy) = (temporary_folder(), temporary_folder());
