@@ -11,6 +11,7 @@
 //! that the fields after a failing one are recorded too.
 
 use std::any::type_name;
+use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use serde::de::value::{Error, U32Deserializer};
@@ -62,14 +63,26 @@ pub fn has_unknown_parts(layout: &str) -> bool {
     layout.lines().any(|line| line.ends_with(UNKNOWN_KIND))
 }
 
+thread_local! {
+    static IS_PROBING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns whether this thread is finding a layout. A panic is then caught, so a panic hook should
+/// not end the process.
+pub fn is_finding_layout() -> bool {
+    IS_PROBING.get()
+}
+
 /// Like [`layout`], but lists a part that cannot be described as unknown.
 pub(crate) fn partial_layout<T: DeserializeOwned>() -> String {
     let (mut whole, mut failed_passes) = (LayoutNode::default(), 0);
+    IS_PROBING.set(true);
     while !whole.is_fully_recorded() && failed_passes < FAILED_PASSES_MAX {
         let before = whole.recorded_count();
         let has_failed = whole.record(None, |recorder| T::deserialize(recorder)).is_err();
         failed_passes += usize::from(has_failed || whole.recorded_count() == before);
     }
+    IS_PROBING.set(false);
     whole.indented_lines(0)
 }
 

@@ -119,7 +119,7 @@ pub mod watch;
 mod writer;
 
 pub use error::{DecodeError, EncodeError};
-pub use layout::{has_unknown_parts, layout};
+pub use layout::{has_unknown_parts, is_finding_layout, layout};
 pub use layout_change::check_layout_change;
 pub use readable::{VariantDigest, check_readable, check_received};
 pub use round_trip::{check_round_trip, warnings};

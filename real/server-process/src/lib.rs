@@ -101,8 +101,44 @@ fn exit_code(error: &anyhow::Error) -> u8 {
 fn exit_on_panic() {
     let print_panic = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {
+        if labgob::is_finding_layout() {
+            return;
+        }
         log::flush_before_exit(PANIC_EXIT_CODE);
         print_panic(panic);
         std::process::exit(PANIC_EXIT_CODE.into());
     }));
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use serde::Deserialize;
+
+    use super::*;
+
+    #[derive(Deserialize)]
+    #[serde(from = "u64")]
+    struct Positive;
+
+    impl From<u64> for Positive {
+        fn from(number: u64) -> Positive {
+            assert!(number > 0);
+            Positive
+        }
+    }
+
+    /// The hook belongs to the whole process, so the test runs itself in a child.
+    #[test]
+    fn a_type_that_panics_while_its_layout_is_found_does_not_end_the_server() {
+        if env::var_os("IS_CHILD").is_some() {
+            exit_on_panic();
+            return assert_eq!(labgob::layout::<Positive>(), "u64\n");
+        }
+        let mut child = Command::new(env::current_exe().expect("the test has a path"));
+        child.arg("a_type_that_panics").env("IS_CHILD", "1");
+        let output = child.output().expect("the test starts");
+        assert!(output.status.success(), "{output:?}");
+    }
 }
