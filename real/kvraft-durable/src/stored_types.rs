@@ -179,7 +179,7 @@ impl StoredTypes {
         if labgob::has_unknown_parts(layout) {
             let advice = format!(
                 "a tuple hides the parts that are listed as unknown. Give its elements names, \
-                 which does not change the bytes:\n{layout}"
+                 and declare with `SAME_BYTES_AS` that the bytes are unchanged:\n{layout}"
             );
             raft_durable::warn(
                 &self.message(&format!("cannot check its whole {subject}"), &advice),
