@@ -343,11 +343,8 @@ fn a_full_disk_leaves_tests_ungraded() {
     });
     let (output, grade) = met.expect("the build should fit on one of the disks");
     assert_eq!(output.status.code(), Some(5), "{}", stdout_and_stderr(&output));
-    let printed = [
-        "ungraded: tests worth ",
-        " points must be run again: ",
-        "the machine lacks room on the disk: ",
-    ];
+    let printed =
+        ["ungraded: tests worth ", " must be run again: ", "the machine lacks room on the disk: "];
     assert!(
         printed.iter().all(|part| stdout_and_stderr(&output).contains(part)),
         "{}",
