@@ -85,7 +85,8 @@ impl Topic {
             }
             Self::UncountedUpload => {
                 "enter the file that should count in the student's own cell `submission`, also for \
-                 a team; to leave the cell as it is, keep the points with `lab grade-accept`"
+                 a team; to leave the cell as it is, keep the points with `lab grade-accept` and a \
+                 new reason"
             }
             Self::NoStudent => {
                 "enter the file in its student's cell `submission`, or move it out of the folder"
