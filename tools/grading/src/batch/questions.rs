@@ -168,7 +168,7 @@ pub(super) fn notices(rows: &[SubmissionRow], records: &[StudentRecord<'_>]) -> 
     for row in rows.iter().filter(|row| row.students.is_empty()) {
         items.extend(row.open_questions().iter().map(|one| one.to_item(&row.name)));
     }
-    let groups = items.into_iter().into_group_map().into_iter().sorted();
+    let groups = items.into_iter().unique().into_group_map().into_iter().sorted();
     groups.map(|(topic, items)| Notice { topic, items }).collect()
 }
 

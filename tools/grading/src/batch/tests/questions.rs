@@ -199,6 +199,13 @@ fn an_upload_without_code_may_be_a_damaged_newer_version() {
 }
 
 #[test]
+fn a_notice_names_a_student_once_for_uploads_with_the_same_problem() {
+    let course = Course::new(&[("ada_501_1_notes", 0.0), ("ada_501_2_notes", 0.0)]);
+    assert_eq!(course.grade(""), (vec![NothingToGrade, SeveralSubmissions], None, PASSED));
+    assert!(course.stage.read("out/index.html").contains("<h3>nothing to grade: 1</h3>"));
+}
+
+#[test]
 fn an_uploader_whose_file_goes_to_a_teammate_has_a_notice() {
     for uploads in [&[(SECOND, 10.0)][..], &[(FIRST, 5.0), (SECOND, 10.0)]] {
         let course = Course::new(uploads);
