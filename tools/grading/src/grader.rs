@@ -304,7 +304,8 @@ impl Grader {
         let needs_threads = isolation.excuses_failure(&isolated);
         if !needs_threads && isolated.skip_reason().is_none() {
             // Only a run in one process can tell which messages the checks do not recognise.
-            let unchecked = shared.and_then(|run| run.unchecked).or(isolated.unchecked);
+            let notes = shared.and_then(|run| run.unchecked).into_iter().chain(isolated.unchecked);
+            let unchecked = notes.reduce(|first, second| format!("{first}\n\n{second}"));
             return RunGrade { unchecked, ..isolated };
         }
         let shared = match shared {

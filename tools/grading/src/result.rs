@@ -189,8 +189,8 @@ pub(super) struct RunGrade {
     /// costs no points.
     #[serde(skip)]
     pub(super) warning: Option<String>,
-    /// Which checks could not be made in this run, if any. The reports show it as a finding that
-    /// costs no points.
+    /// Which checks could not be made in this run, if any. The reports show each paragraph as a
+    /// finding that costs no points.
     #[serde(skip)]
     pub(super) unchecked: Option<String>,
     /// Why the run failed, or `None` if it passed or was skipped.

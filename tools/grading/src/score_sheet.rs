@@ -95,7 +95,7 @@ impl ScoreSheet {
     pub(super) fn record_run(&mut self, index: usize, run: RunGrade) -> bool {
         let run = self.judge_slowness(run);
         self.add_warning(index, &run);
-        self.add_skipped_check(index, &run);
+        self.add_skipped_checks(index, &run);
         let test = &mut self.grade.tests[index];
         let is_fault = run.is_inconclusive();
         test.runs.push(run);
@@ -210,22 +210,25 @@ impl ScoreSheet {
         ));
     }
 
-    /// Records as a finding that a run has passed without one of its checks. This happens at most
-    /// once for each test, and once for each text.
-    fn add_skipped_check(&mut self, index: usize, run: &RunGrade) {
-        let test = &self.grade.tests[index];
-        let note_of = |run: &RunGrade| run.unchecked.clone().filter(|_| run.has_passed());
-        let Some(note) = note_of(run) else { return };
-        if test.runs.iter().any(|run| note_of(run).is_some())
-            || self.grade.findings.iter().any(|finding| finding.ends_with(&note))
-        {
-            return;
-        }
-        let finding = format!("{}: a check was skipped, which costs no points: {note}", test.name);
-        if run.hidden || test.visibility != Visibility::Visible {
-            self.grade.findings.push(finding);
-        } else {
-            self.add_note_for_student_and_staff(finding);
+    /// Records a finding for each check without which a run has passed. A text is recorded only
+    /// once, and a test gets only one of the texts that differ in nothing but their numbers.
+    fn add_skipped_checks(&mut self, index: usize, run: &RunGrade) {
+        let Some(notes) = run.unchecked.as_ref().filter(|_| run.has_passed()) else { return };
+        let without_numbers = |text: &str| text.replace(char::is_numeric, "");
+        for note in notes.split("\n\n") {
+            let TestGrade { name, visibility, .. } = &self.grade.tests[index];
+            let finding = format!("{name}: a check was skipped, which costs no points: {note}");
+            let is_similar = |known: &String| {
+                known.starts_with(name) && without_numbers(known) == without_numbers(&finding)
+            };
+            if self.grade.findings.iter().any(|known| known.ends_with(note) || is_similar(known)) {
+                continue;
+            }
+            if run.hidden || *visibility != Visibility::Visible {
+                self.grade.findings.push(finding);
+            } else {
+                self.add_note_for_student_and_staff(finding);
+            }
         }
     }
 

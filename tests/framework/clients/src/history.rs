@@ -160,7 +160,7 @@ impl<M: Model> OperationLog<M> {
                 }
                 // The course's tests print exactly this message.
                 println!("info: linearizability check timed out, assuming history is ok");
-                sim.checks().add_skipped_checks_reporter(move || Some(message.clone()));
+                sim.checks().report_undecided_check(message);
             }
         }
     }

@@ -85,6 +85,8 @@ struct ChecksState {
     unsaved_state: OnceLock<String>,
     explainers: Mutex<Vec<PossibleCauseFn>>,
     advisers: Mutex<Vec<SkippedChecksFn>>,
+    /// The message about the first check that has given up without a verdict.
+    undecided_check: OnceLock<String>,
     counters: Mutex<Vec<RuleCountsFn>>,
     storm: Mutex<Option<MessageStorm>>,
     violated: Notify,
@@ -197,10 +199,19 @@ impl Checks {
         lock_ignoring_poison(&self.shared.advisers).push(Arc::new(adviser));
     }
 
-    /// Returns which checks could not be made, if any.
+    /// Reports that a check has given up without a verdict. Only the first message is kept.
+    pub fn report_undecided_check(&self, message: String) {
+        self.shared.undecided_check.get_or_init(|| message);
+    }
+
+    /// Returns which checks could not be made, if any. The text has one paragraph for an undecided
+    /// check, and one from the first reporter that has a note, because the groups of a sharded
+    /// service would repeat each other's advice.
     pub(crate) fn skipped_checks_note(&self) -> Option<String> {
         let advisers = lock_ignoring_poison(&self.shared.advisers).clone();
-        advisers.iter().find_map(|advise| advise())
+        let advice = advisers.iter().find_map(|advise| advise());
+        let notes = self.shared.undecided_check.get().cloned().into_iter().chain(advice);
+        notes.reduce(|first, second| format!("{first}\n\n{second}"))
     }
 
     /// Adds a function that counts how often one group of servers obeyed each of the paper's rules.
@@ -305,6 +316,15 @@ mod tests {
                 .take_violation()
                 .is_some_and(|broken| broken.message.contains("servers 0 and 1"))
         );
+    }
+
+    #[test]
+    fn advice_does_not_hide_an_undecided_check() {
+        let checks = Checks::default();
+        assert_eq!(checks.skipped_checks_note(), None);
+        checks.add_skipped_checks_reporter(|| Some("advice".to_owned()));
+        checks.report_undecided_check("undecided".to_owned());
+        assert_eq!(checks.skipped_checks_note().as_deref(), Some("undecided\n\nadvice"));
     }
 
     fn event(fields: &serde_json::Value) -> Event {

@@ -41,15 +41,28 @@ fn record_runs(sheet: &mut ScoreSheet, index: usize, runs: &str) {
 #[test]
 fn a_skipped_check_is_reported_once_and_costs_no_points() {
     let (mut sheet, _folder) = sheet_for("labs = ['2A']\ndefaults.runs = 2");
-    for (index, note, hidden) in
-        [(0, "one", false), (0, "two", false), (1, "one", false), (2, "secret", true)]
-    {
+    for (index, note, hidden) in [
+        (0, "8 states", false),
+        (0, "19 states", false),
+        (1, "8 states", false),
+        (2, "secret", true),
+    ] {
         sheet.record_run(index, RunGrade { unchecked: Some(note.to_owned()), hidden, ..run('+') });
     }
-    let first = "TestInitialElection2A: a check was skipped, which costs no points: one";
+    let first = "TestInitialElection2A: a check was skipped, which costs no points: 8 states";
     let Grade { notes, findings, tests, .. } = &sheet.grade;
     assert_eq!((&notes[..], tests[0].points), (&[first.to_owned()][..], 1.0));
     assert!(findings.len() == 2 && findings[1].ends_with("secret"), "{findings:?}");
+}
+
+#[test]
+fn one_skipped_check_does_not_hide_another() {
+    let (mut sheet, _folder) = sheet_for("labs = ['2A']\ndefaults.runs = 2");
+    for notes in ["advice", "undecided\n\nadvice"] {
+        sheet.record_run(0, RunGrade { unchecked: Some(notes.to_owned()), ..run('+') });
+    }
+    let notes = &sheet.grade.notes;
+    assert!(notes.len() == 2 && notes[1].ends_with(": undecided"), "{notes:?}");
 }
 
 #[test]
