@@ -26,7 +26,7 @@ const ENTRY_TAG: Tag = Tag::new("raft::log::Entry");
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
-    // In-memory storage makes the change durable before this call returns.
+    // In memory, this is the same as `Persister::save`. A `Backend` waits for its disk by itself.
     persister.save_later(Change {
         head: HEAD_TAG.encode(&head).expect("a head can be encoded").into(),
         // Stored entries outside this range are dropped.

@@ -1,20 +1,18 @@
 //! The client side of the service: finds the group that owns a key, and then that group's leader.
 
-use std::{collections::HashMap, marker::PhantomData, sync::Arc, time::Duration};
+use std::{collections::HashMap, time::Duration};
 
 use kvraft::{
     clerk::{Group, Identity},
-    kv::{Command, Kv},
-    session::Request,
+    kv::Command,
 };
 use labrpc::End;
 use shardctrler::Config;
-use tarpc::{client::RpcError, context};
+use tarpc::context;
 use tokio::time::{sleep, timeout};
 
 use crate::{
     directory::{EndpointCache, MakeEnd, ServerRpcClient},
-    generic::Store,
     key::key2shard,
     rpc::Refusal,
 };
@@ -26,24 +24,16 @@ const CONFIG_QUERY_PAUSE: Duration = Duration::from_millis(100);
 const EARLY_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A client. It makes one call at a time, and retries forever.
-pub struct Clerk<S = Kv> {
-    controller: shardctrler::Clerk,
-    directory: Arc<EndpointCache>,
-    /// The newest configuration that this clerk has fetched. Calls use it for as long as they
-    /// succeed, so they rarely involve the controller.
-    config: Config,
-    groups: HashMap<Vec<String>, Group<ServerRpcClient>>,
+pub struct Clerk {
+    owners: Owners,
     identity: Identity,
-    /// Whether the next call begins with a query to the controller.
-    queries_first: bool,
-    store: PhantomData<S>,
 }
 
 impl Clerk {
     /// Creates a client. `controller` holds one endpoint per controller server. `make_end` creates
     /// endpoints for the servers that are listed in the configurations.
     pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
-        Self::for_store(controller, make_end)
+        Clerk { owners: Owners::new(controller, make_end), identity: Identity::new() }
     }
 
     /// Returns the value of a key, or an empty string if the key does not exist. Retries forever.
@@ -69,21 +59,6 @@ impl Clerk {
     pub async fn append(&mut self, key: &str, value: &str) {
         self.submit(Command::Append { key: key.into(), value: value.into() }).await;
     }
-}
-
-impl<S: Store> Clerk<S> {
-    /// Like [`Clerk::new`], for any store.
-    pub fn for_store(controller: &[End], make_end: MakeEnd) -> Self {
-        Clerk {
-            controller: shardctrler::Clerk::new(controller),
-            directory: Arc::new(EndpointCache::new(make_end)),
-            config: Config::default(),
-            groups: HashMap::new(),
-            identity: Identity::new(),
-            queries_first: false,
-            store: PhantomData,
-        }
-    }
 
     /// Executes a command exactly once, and returns its output. Retries forever.
     ///
@@ -91,80 +66,38 @@ impl<S: Store> Clerk<S> {
     /// If the future is dropped, the command is executed at most once. That may happen later, but
     /// not after this clerk's next call on the same shard has taken effect. The clerk can be used
     /// again.
-    pub async fn submit(&mut self, command: S::Command) -> String {
-        // Calls with a short deadline may all be dropped while they wait for a group that has left.
-        // So while calls are dropped, every second one asks the controller first.
-        let queries_first = self.queries_first;
-        self.queries_first = !queries_first;
-        if queries_first
-            && let Ok(config) = timeout(EARLY_QUERY_TIMEOUT, self.controller.newest()).await
-        {
-            self.config = config;
-        }
+    pub async fn submit(&mut self, command: Command) -> String {
+        self.owners.begin_call().await;
         let output = self.send_until_answered(command).await;
-        self.queries_first = false;
+        self.owners.end_call();
         output
     }
 
     // lab: 4B
     /// Sends a command to the group that owns its key's shard. If that group rejects it or does not
     /// reply, asks the controller for a newer configuration and retries. Every attempt must send
-    /// the same request, so that the servers can recognise a retry. `S::key` returns the key, and
-    /// `S::send` tries one group.
-    async fn send_until_answered(&mut self, command: S::Command) -> String {
-        let shard = key2shard(S::key(&command));
+    /// the same request, so that the servers can recognise a retry.
+    async fn send_until_answered(&mut self, command: Command) -> String {
+        let shard = key2shard(command.key());
         // Use one request for all attempts and all groups. Its serial number identifies the
         // retries.
-        let request = self.identity.request(command);
+        let request = &self.identity.request(command);
+        let attempt = |server: ServerRpcClient| async move {
+            Ok(answer_of_group(server.submit(context::current(), request.clone()).await?))
+        };
         loop {
-            if let Some(Ok(value)) = self.send_to_shard_owner(shard, &request).await {
+            if let Some(group) = self.owners.group_of(shard)
+                && let Some(Ok(value)) = group.ask_all(attempt).await
+            {
                 return value;
             }
-            sleep(CONFIG_QUERY_PAUSE).await;
-            self.config = self.controller.newest().await;
+            self.owners.pause_and_refresh().await;
         }
-    }
-
-    // lab: 4B, helper
-    /// Sends the request to the shard's owner in our configuration. Returns `None` if the shard has
-    /// no owner, or none of the owner's servers answers.
-    async fn send_to_shard_owner(
-        &mut self,
-        shard: usize,
-        request: &Request<S::Command>,
-    ) -> Option<Result<String, WrongGroup>> {
-        let servers = self.config.servers_of(shard)?;
-        if !self.groups.contains_key(servers) {
-            self.groups.insert(servers.to_vec(), self.directory.group(servers));
-        }
-        let group = self.groups.get_mut(servers)?;
-        S::send(group, request).await
     }
 }
 
 /// The group does not serve the key, so there is no point in trying its other servers.
 pub struct WrongGroup;
-
-impl Store for Kv {
-    fn key(command: &Command) -> &str {
-        command.key()
-    }
-
-    async fn send(
-        group: &mut Group<ServerRpcClient>,
-        request: &Request<Command>,
-    ) -> Option<Result<String, WrongGroup>> {
-        group.ask_all(|server| send_to_server_once(server, request.clone())).await
-    }
-}
-
-/// Sends the request to one server, once.
-async fn send_to_server_once(
-    server: ServerRpcClient,
-    request: Request<Command>,
-) -> Result<Option<Result<String, WrongGroup>>, RpcError> {
-    Ok(answer_of_group(server.submit(context::current(), request).await?))
-}
 
 // lab: 4B
 /// Returns a server's reply if it holds for its whole group, and `None` to try another server.
@@ -173,5 +106,68 @@ pub fn answer_of_group(reply: Result<String, Refusal>) -> Option<Result<String, 
         Ok(value) => Some(Ok(value)),
         Err(Refusal::WrongGroup) => Some(Err(WrongGroup)),
         Err(Refusal::WrongLeader | Refusal::NotReady) => None,
+    }
+}
+
+/// A client's knowledge of which group owns each shard.
+pub struct Owners {
+    controller: shardctrler::Clerk,
+    directory: EndpointCache,
+    /// The newest configuration that the client has fetched. Calls use it for as long as they
+    /// succeed, so they rarely involve the controller.
+    config: Config,
+    groups: HashMap<Vec<String>, Group<ServerRpcClient>>,
+    /// Whether the next call begins with a query to the controller.
+    queries_first: bool,
+}
+
+impl Owners {
+    /// Starts with configuration 0, in which no shard has an owner.
+    pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
+        Owners {
+            controller: shardctrler::Clerk::new(controller),
+            directory: EndpointCache::new(make_end),
+            config: Config::default(),
+            groups: HashMap::new(),
+            queries_first: false,
+        }
+    }
+
+    /// Returns the group that owns the shard in our configuration, which may be out of date.
+    pub fn group_of(&mut self, shard: usize) -> Option<&mut Group<ServerRpcClient>> {
+        let servers = self.config.servers_of(shard)?;
+        if !self.groups.contains_key(servers) {
+            self.groups.insert(servers.to_vec(), self.directory.group(servers));
+        }
+        self.groups.get_mut(servers)
+    }
+
+    /// Pauses, and then fetches the controller's newest configuration.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the old configuration stays.
+    pub async fn pause_and_refresh(&mut self) {
+        sleep(CONFIG_QUERY_PAUSE).await;
+        self.config = self.controller.newest().await;
+    }
+
+    /// Prepares for a call. Calls with a short deadline may all be dropped while they wait for a
+    /// group that has left. So while calls are dropped, every second one asks the controller first.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the call counts as dropped.
+    pub async fn begin_call(&mut self) {
+        let queries_first = self.queries_first;
+        self.queries_first = !queries_first;
+        if queries_first
+            && let Ok(config) = timeout(EARLY_QUERY_TIMEOUT, self.controller.newest()).await
+        {
+            self.config = config;
+        }
+    }
+
+    /// Records that the call has ended without being dropped.
+    pub fn end_call(&mut self) {
+        self.queries_first = false;
     }
 }

@@ -7,11 +7,9 @@ use labgob::Tag;
 use serde::{Deserialize, Serialize};
 use shardctrler::ConfigNum;
 
-use crate::generic::Store;
-
 /// The data of a shard: its keys and values, **and the session table of its clients**. They are a
 /// single value, so they always move together, and the new owner recognises duplicate requests.
-pub type Shard<S = Kv> = ExactlyOnce<S>;
+pub type Shard = ExactlyOnce<Kv>;
 
 /// The type tag of a shard's data in messages, and in the log of the destination group.
 pub const SHARD: Tag = Tag::new("kvraft::session::ExactlyOnce<kvraft::kv::Kv>");
@@ -39,12 +37,11 @@ pub struct Arrival {
 
 /// The state of a transfer in the source group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(bound = "")]
-pub enum Departure<S: Store = Kv> {
+pub enum Departure<Data = Shard> {
     /// The source does not have the data yet, because an earlier transfer must first bring it to
     /// the source.
     Expected,
     /// The frozen data, kept until the destination confirms that it has committed it. The `Arc`
     /// lets a handler encode the data while the group keeps applying entries.
-    Ready(Arc<Shard<S>>),
+    Ready(Arc<Data>),
 }

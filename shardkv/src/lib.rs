@@ -18,9 +18,6 @@
 //!  other groups ◄── pull, delete ── movers.rs ──┘
 //! ```
 //!
-//! In this lab, the type parameter `S` is always Lab 3's map, and `R` is always `Rsm<ShardKv>`. The
-//! file [`generic`] has their traits.
-//!
 //! # The states of a shard
 //!
 //! A group keeps a [`Status`] for each shard, which only log entries can change:
@@ -101,22 +98,24 @@
 mod clerk;
 mod configurations;
 mod directory;
-pub mod generic;
 mod handover;
 mod key;
 mod machine;
 mod movers;
 mod place;
+mod replica;
 mod rpc;
 mod server;
 mod shared;
 mod views;
 
-pub use clerk::Clerk;
+pub use clerk::{Clerk, Owners, WrongGroup, answer_of_group};
 pub use directory::{MakeEnd, ServerRpcClient};
 pub use handover::{Arrival, Departure, HandOver, SHARD, Shard};
 pub use key::key2shard;
-pub use machine::{Command, Output, ShardKv, Status};
+pub use machine::{Command, GROUP_STATE_TAG, Output, ShardKv, Status};
 pub use place::Place;
+pub use replica::Replica;
 pub use rpc::{Refusal, ServerEnd, ShardKvService, ShardKvServiceClient};
-pub use server::ShardKvServer;
+pub use server::{ShardKvServer, reply_from_output};
+pub use shared::Shared;

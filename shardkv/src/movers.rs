@@ -3,37 +3,26 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use bytes::Bytes;
-use kvraft::{
-    Rsm,
-    clerk::{Group, ROUND_PAUSE},
-};
-use tarpc::{client::RpcError, context};
+use kvraft::clerk::{Group, ROUND_PAUSE};
+use tarpc::context;
 use tokio::task::JoinSet;
 
-use crate::{
-    directory::ServerRpcClient,
-    generic::Replicated,
-    handover::HandOver,
-    machine::{Command, ShardKv},
-    shared::Shared,
-};
+use crate::{directory::ServerRpcClient, handover::HandOver, machine::Command, shared::Shared};
 
 /// How often to check for unfinished transfers. Only a new leader needs this polling, to find the
 /// transfers that the previous leader left behind.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-impl<R: Replicated> Shared<R> {
+impl Shared {
     // lab: 4B
     /// Runs all incoming transfers while this server is the leader. Each transfer has its own task,
     /// so that a dead group delays only its own shards.
-    /// [`SourceCalls`] has the calls to the source group.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();
         loop {
             if self.is_leader() && self.has_caught_up() {
-                for (id, arrival) in self.rsm.inspect(|group| group.arrivals().clone()) {
+                for (id, arrival) in self.replica.arrivals() {
                     if running.insert(id) {
                         let source = self.directory.group(&arrival.from);
                         tasks.spawn(self.clone().run_incoming_transfer(id, source));
@@ -59,10 +48,9 @@ impl<R: Replicated> Shared<R> {
         mut source: Group<ServerRpcClient>,
     ) -> HandOver {
         while self.is_leader()
-            && let Some(installed) =
-                self.rsm.inspect(|group| Some(group.arrivals().get(&id)?.installed))
+            && let Some(arrival) = self.replica.arrivals().get(&id)
         {
-            let step = if installed {
+            let step = if arrival.installed {
                 self.complete_transfer(id, &mut source).await
             } else {
                 self.pull_and_install_shard(id, &mut source).await
@@ -82,9 +70,12 @@ impl<R: Replicated> Shared<R> {
         id: HandOver,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
-        let contents = source.ask_all(|server| R::request_shard(&self.rsm, server, id)).await?;
+        let pull = |server: ServerRpcClient| async move {
+            Ok(server.pull(context::current(), id).await?.ok())
+        };
+        let contents = source.ask_all(pull).await?;
         self.trace_transfer_step(id, contents.len(), "pulled");
-        self.rsm.submit(Command::Install { id, contents }).await.ok()?;
+        self.replica.submit(Command::Install { id, contents }).await.ok()?;
         self.trace_transfer_step(id, 0, "installed");
         Some(())
     }
@@ -97,9 +88,12 @@ impl<R: Replicated> Shared<R> {
         id: HandOver,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
-        source.ask_all(|server| R::request_deletion(server, id)).await?;
+        let delete = |server: ServerRpcClient| async move {
+            Ok(server.delete(context::current(), id).await?.ok())
+        };
+        source.ask_all(delete).await?;
         self.trace_transfer_step(id, 0, "deleted");
-        self.rsm.submit(Command::Settle(id)).await.ok()?;
+        self.replica.submit(Command::Settle(id)).await.ok()?;
         self.trace_transfer_step(id, 0, "settled");
         Some(())
     }
@@ -109,25 +103,3 @@ impl<R: Replicated> Shared<R> {
         tracing::trace!(target: "shardkv", topic = "SHARD", server = &*self.name, gid = self.gid, num, shard, bytes, "{step}");
     }
 }
-
-/// The calls to one server of the source group. Each returns `Ok(None)` if that server refuses.
-pub trait SourceCalls {
-    /// Asks for the shard's data.
-    fn request_shard(
-        &self,
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> impl Future<Output = Result<Option<Bytes>, RpcError>> + Send {
-        async move { Ok(server.pull(context::current(), id).await?.ok()) }
-    }
-
-    /// Asks the source to delete the shard's data.
-    fn request_deletion(
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> impl Future<Output = Result<Option<()>, RpcError>> + Send {
-        async move { Ok(server.delete(context::current(), id).await?.ok()) }
-    }
-}
-
-impl SourceCalls for Rsm<ShardKv> {}

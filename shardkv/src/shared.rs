@@ -1,21 +1,26 @@
 //! The state that a server's handlers and background tasks share.
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
+use labrpc::End;
 use shardctrler::{ConfigNum, Gid};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    configurations::POLL_INTERVAL, directory::EndpointCache, generic::Replicated, machine::Status,
+    configurations::POLL_INTERVAL,
+    directory::{EndpointCache, MakeEnd},
+    replica::Replica,
+    rpc::Refusal,
 };
 
-/// One server's identity, its replicated state machine, and the signals that wake its tasks.
-pub(crate) struct Shared<R> {
+/// One server's identity, its view of the group, and the signals that wake its tasks.
+pub struct Shared {
     pub(crate) gid: Gid,
     /// This server's name in traces.
     pub(crate) name: String,
-    pub(crate) rsm: R,
+    /// The server's `Rsm`, through which the tasks read the group's state and submit commands.
+    pub(crate) replica: Box<dyn Replica>,
     pub(crate) directory: EndpointCache,
     /// Lets a handler wake the polling task if another group has a newer configuration. Like
     /// `reconfigured`, it only saves time, so it need not be used.
@@ -27,18 +32,56 @@ pub(crate) struct Shared<R> {
     pub(crate) catch_up_target: OnceLock<ConfigNum>,
 }
 
-impl<R: Replicated> Shared<R> {
+impl Shared {
+    /// Starts the background tasks of a server in group `gid`. Traces call the server `name`.
+    pub fn start_tasks(
+        replica: impl Replica + 'static,
+        gid: Gid,
+        name: String,
+        controller: &[End],
+        make_end: MakeEnd,
+    ) -> Arc<Shared> {
+        let shared = Arc::new(Shared {
+            gid,
+            name,
+            replica: Box::new(replica),
+            directory: EndpointCache::new(make_end),
+            behind: Notify::new(),
+            reconfigured: Notify::new(),
+            killed: CancellationToken::new(),
+            catch_up_target: OnceLock::new(),
+        });
+        let (follower, mut controller) = (shared.clone(), shardctrler::Clerk::new(controller));
+        shared.spawn_until_killed(async move {
+            follower.learn_catch_up_target(&mut controller).await;
+            follower.follow_configurations(controller).await;
+        });
+        shared.spawn_until_killed(shared.clone().move_shards());
+        shared
+    }
+
+    /// Runs `forever` as a background task until the server is killed.
+    fn spawn_until_killed(&self, forever: impl Future<Output = ()> + Send + 'static) {
+        let killed = self.killed.clone();
+        tokio::spawn(async move { killed.run_until_cancelled(forever).await });
+    }
+
+    /// Stops the background tasks.
+    pub fn kill(&self) {
+        self.killed.cancel();
+    }
+
     /// Returns whether this server believes that it is the leader. It does no harm if that is out
     /// of date, because nothing takes effect until it has been committed.
     pub(crate) fn is_leader(&self) -> bool {
-        self.rsm.raft().get_state().1
+        self.replica.raft().get_state().1
     }
 
     /// Asks the controller how far this server must catch up. Followers do so too, so that they can
     /// take over while the controller is down.
     pub(crate) async fn learn_catch_up_target(&self, controller: &mut shardctrler::Clerk) {
         // If a whole cluster is starting, the controller needs as long as we do to elect a leader.
-        while self.rsm.raft().get_state().0 == 0 {
+        while self.replica.raft().get_state().0 == 0 {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         let newest = controller.newest().await.num;
@@ -53,13 +96,35 @@ impl<R: Replicated> Shared<R> {
     /// that a group with any client's session has caught up before, so it needs no controller to
     /// resume after a restart. A group without sessions does.
     pub(crate) fn has_caught_up(&self) -> bool {
-        let has_sessions = |status: &Status<R::Store>| match status {
-            Status::Serving(shard) | Status::Parked(shard) => !shard.sessions().is_empty(),
-            Status::Absent | Status::Arriving => false,
-        };
-        self.rsm.inspect(|group| {
-            self.catch_up_target.get().is_some_and(|target| group.config().num >= *target)
-                || group.shards().iter().any(has_sessions)
-        })
+        self.catch_up_target.get().is_some_and(|target| self.replica.config_num() >= *target)
+            || self.replica.has_sessions()
+    }
+
+    /// Checks that this server may put a clerk's request into the log.
+    ///
+    /// # Errors
+    /// Refuses the request until the server has caught up.
+    pub fn check_caught_up(&self) -> Result<(), Refusal> {
+        if self.has_caught_up() {
+            return Ok(());
+        }
+        Err(if self.is_leader() { Refusal::NotReady } else { Refusal::WrongLeader })
+    }
+
+    // lab: 4B, helper
+    /// Checks that this server is running, and has applied configuration `num`.
+    ///
+    /// # Errors
+    /// Returns [`Refusal::NotReady`] otherwise.
+    pub fn check_config_reached(&self, num: ConfigNum) -> Result<(), Refusal> {
+        if self.killed.is_cancelled() {
+            return Err(Refusal::NotReady);
+        }
+        if self.replica.config_num() < num {
+            // The caller has a newer configuration than we do, so poll the controller now.
+            self.behind.notify_one();
+            return Err(Refusal::NotReady);
+        }
+        Ok(())
     }
 }

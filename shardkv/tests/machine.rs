@@ -179,7 +179,7 @@ fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
     reconfigure([&mut a, &mut b], 2, GID_B);
     reconfigure([&mut a, &mut b], 3, 0);
     pull_and_install_shard(&mut b, &a, transfer_id(2));
-    assert!(matches!(b.shards()[0], Status::Parked(_)));
+    assert!(matches!(b.shards[0], Status::Parked(_)));
     b.apply(Command::Reconfigure(config(4, [GID_B; 10])));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }

@@ -69,7 +69,7 @@ impl SimulatedCluster {
 
     /// Makes a group apply its next configuration, if there is one.
     fn apply_next_config(&mut self, group: usize) {
-        let next = self.groups[group].config().num as usize + 1;
+        let next = self.groups[group].config.num as usize + 1;
         if let Some(config) = self.configs.get(next) {
             self.groups[group].apply(Command::Reconfigure(config.clone()));
         }
@@ -77,7 +77,7 @@ impl SimulatedCluster {
 
     /// Performs the next step of a random transfer to group `destination`.
     fn advance_random_transfer(&mut self, destination: usize) {
-        let ids: Vec<HandOver> = self.groups[destination].arrivals().keys().copied().collect();
+        let ids: Vec<HandOver> = self.groups[destination].arrivals.keys().copied().collect();
         if let Some(&id) = ids.choose(&mut self.rng) {
             self.perform_transfer_step(destination, id);
         }
@@ -85,7 +85,7 @@ impl SimulatedCluster {
 
     /// Performs the next step of a transfer, if the source is ready for it.
     fn perform_transfer_step(&mut self, destination: usize, id: HandOver) {
-        let arrival = self.groups[destination].arrivals()[&id].clone();
+        let arrival = self.groups[destination].arrivals[&id].clone();
         let source =
             (0..GROUP_COUNT).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
         let source = source.expect("the source is one of the groups");
@@ -148,7 +148,7 @@ impl SimulatedCluster {
         for _ in 0..STEPS_PER_WALK {
             for group in 0..GROUP_COUNT {
                 self.apply_next_config(group);
-                let ids: Vec<HandOver> = self.groups[group].arrivals().keys().copied().collect();
+                let ids: Vec<HandOver> = self.groups[group].arrivals.keys().copied().collect();
                 ids.into_iter().for_each(|id| self.perform_transfer_step(group, id));
             }
         }
@@ -159,13 +159,13 @@ impl SimulatedCluster {
     fn check_final_state(&mut self) {
         for group in &self.groups {
             assert!(
-                group.arrivals().is_empty() && group.departures().is_empty(),
+                group.arrivals.is_empty() && group.departures.is_empty(),
                 "a transfer is stuck"
             );
         }
         for group in &self.groups[1..] {
             assert!(
-                group.shards().iter().all(|status| *status == Status::Absent),
+                group.shards.iter().all(|status| *status == Status::Absent),
                 "a group has kept a shard"
             );
         }

@@ -12,7 +12,8 @@ use std::{
 
 use labrpc::idle_timeout;
 use redis_front_end::limits::LARGE_DATA_THRESHOLD_BYTES;
-use tarpc::client::RpcError;
+use shardkv::{MakeEnd, Owners, ServerRpcClient, answer_of_group, key2shard};
+use tarpc::{client::RpcError, context};
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
     task::block_in_place,
@@ -27,7 +28,7 @@ use kvraft::{
 use labrpc::End;
 use redis_front_end::slot;
 
-use crate::{Command, Kv, Steps, stored_key};
+use crate::{Command, Kv, Steps, group::real_client, stored_key};
 
 /// How much longer a clerk waits for the reply, for each megabyte of the command.
 const TIME_PER_MEGABYTE: Duration = Duration::from_millis(125);
@@ -50,7 +51,7 @@ impl Command {
 
 /// If a request is large, returns a probe: a small Get that only the leader of the key's
 /// group can answer. Returns `None` for a small request.
-pub(crate) fn probe(request: &Request<Command>) -> Option<Request<Command>> {
+fn probe(request: &Request<Command>) -> Option<Request<Command>> {
     // Lab 4 assigns keys to shards by their first byte.
     let command = Command::Get { key: request.command.key().chars().take(1).collect() };
     // The probe needs another client ID, or the session table would treat the large request as
@@ -69,7 +70,7 @@ pub(crate) fn probe(request: &Request<Command>) -> Option<Request<Command>> {
 ///
 /// # Cancel safety
 /// If the future is dropped, the request may still be executed.
-pub(crate) async fn send_any_size<'a, E: Clone, T, F>(
+async fn send_any_size<'a, E: Clone, T, F>(
     group: &mut Group<E>,
     request: &'a Request<Command>,
     probe: Option<&'a Request<Command>>,
@@ -104,8 +105,43 @@ async fn poll_blocking<T>(work: impl Future<Output = T>) -> T {
     poll_fn(|context| block_in_place(|| work.as_mut().poll(context))).await
 }
 
-/// A client of Lab 4's store. Create it with [`shardkv::Clerk::for_store`].
-pub type ShardClerk = shardkv::Clerk<Kv>;
+/// A client of Lab 4's store.
+pub struct ShardClerk {
+    owners: Owners,
+    identity: Identity,
+}
+
+impl ShardClerk {
+    /// See [`shardkv::Clerk::new`].
+    pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
+        ShardClerk { owners: Owners::new(controller, make_end), identity: Identity::new() }
+    }
+
+    /// Like [`shardkv::Clerk::submit`], but suitable for commands of any size.
+    ///
+    /// # Cancel safety
+    /// The same as for [`shardkv::Clerk::submit`].
+    pub async fn submit(&mut self, command: Command) -> String {
+        self.owners.begin_call().await;
+        let shard = key2shard(command.key());
+        let request = self.identity.request(command);
+        let probe = probe(&request);
+        let attempt = |server: ServerRpcClient, request: &Request<_>| {
+            let (server, request) = (real_client(server.end()), request.clone());
+            async move { Ok(answer_of_group(server.submit(context::current(), request).await?)) }
+        };
+        loop {
+            if let Some(group) = self.owners.group_of(shard)
+                && let Some(Ok(output)) =
+                    send_any_size(group, &request, probe.as_ref(), Result::is_err, attempt).await
+            {
+                self.owners.end_call();
+                return output;
+            }
+            self.owners.pause_and_refresh().await;
+        }
+    }
+}
 
 /// A client of Lab 3's store.
 pub struct KvClerk {

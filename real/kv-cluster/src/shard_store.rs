@@ -99,7 +99,7 @@ impl ShardStore {
 
     /// Returns the latest configuration that this server has applied.
     fn config(&self) -> Config {
-        self.server.inspect(|group| group.config().clone())
+        self.server.inspect(|group| group.config.clone())
     }
 }
 
@@ -110,7 +110,7 @@ impl Store for ShardStore {
     const IS_SHARDED: bool = true;
 
     fn clerk(&self) -> ShardClerk {
-        ShardClerk::for_store(&self.controller, self.directory.make_end())
+        ShardClerk::new(&self.controller, self.directory.make_end())
     }
 
     async fn submit(clerk: &mut ShardClerk, batch: Batch) -> String {
@@ -129,7 +129,7 @@ impl Store for ShardStore {
 
     /// Returns, for each shard, the prefix of its stored keys if this group owns it.
     fn shard_key_prefixes(&self) -> Vec<Option<String>> {
-        let (shards, gid) = self.server.inspect(|group| (group.config().shards, group.gid()));
+        let (shards, gid) = self.server.inspect(|group| (group.config.shards, group.gid));
         let is_ours = |shard: usize| shards[shard] == gid;
         (0..N_SHARDS)
             .map(|shard| is_ours(shard).then(|| key_prefix_for_shard(shard).to_string()))
@@ -142,15 +142,14 @@ impl Store for ShardStore {
 
     fn leader_term(&self, slot: u16) -> Option<Term> {
         let (term, is_leader) = self.server.raft().get_state();
-        let is_ours = || {
-            self.server.inspect(|group| group.config().shards[shard_of_slot(slot)] == group.gid())
-        };
+        let is_ours =
+            || self.server.inspect(|group| group.config.shards[shard_of_slot(slot)] == group.gid);
         (is_leader && is_ours()).then_some(term)
     }
 
     async fn refusal(&self, shard: usize) -> Option<String> {
         let (num, gid, addresses) = self.server.inspect(|group| {
-            let config = group.config();
+            let config = &group.config;
             (config.num, config.shards[shard], config.servers_of(shard).map(<[_]>::to_vec))
         });
         if num == 0

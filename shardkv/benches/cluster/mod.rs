@@ -121,7 +121,7 @@ impl Cluster {
             let servers = &self.groups[gid as usize - 1];
             let leader = servers.iter().find(|server| server.raft().get_state().1);
             leader.is_some_and(|leader| {
-                leader.rsm().inspect(|group| matches!(group.shards()[shard], Status::Serving(_)))
+                leader.rsm().inspect(|group| matches!(group.shards[shard], Status::Serving(_)))
             })
         })
     }

@@ -34,7 +34,7 @@ pub(crate) fn get(group: &mut ShardKv, key: &str) -> Option<String> {
 
 /// Returns what a server of the group would reply to `pull`.
 pub(crate) fn pull_reply(group: &ShardKv, id: HandOver) -> Option<Bytes> {
-    match group.departures().get(&id)? {
+    match group.departures.get(&id)? {
         Departure::Ready(contents) => {
             Some(SHARD.encode(&**contents).expect("a shard can be encoded").into())
         }
@@ -44,5 +44,5 @@ pub(crate) fn pull_reply(group: &ShardKv, id: HandOver) -> Option<Bytes> {
 
 /// Returns whether the group serves a shard.
 pub(crate) fn serves(group: &ShardKv, shard: usize) -> bool {
-    matches!(group.shards()[shard], Status::Serving(_))
+    matches!(group.shards[shard], Status::Serving(_))
 }

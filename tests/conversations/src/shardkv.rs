@@ -39,7 +39,7 @@ fn start_group(run: &Recorder, gid: Gid) -> ShardKvServer {
 
 fn observe_groups(run: &Recorder, groups: &[ShardKvServer]) {
     for (gid, group) in (1..).zip(groups) {
-        let has_copy = group.rsm().inspect(|state| !state.departures().is_empty());
+        let has_copy = group.rsm().inspect(|state| !state.departures.is_empty());
         let serves = if group.serves(key2shard(KEY)) { "serves" } else { "does not serve" };
         let copy = if has_copy { ", but keeps a frozen copy" } else { "" };
         run.observe(format!("group {gid} {serves} the shard{copy}"));

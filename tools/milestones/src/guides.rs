@@ -242,7 +242,7 @@ if let Role::Leader(leader) = &mut self.role {
         step: "2C",
         section: "save-the-term-and-the-vote",
         writes: &[
-            function("storage.rs", "save").until_then("persister.save_later(Change::default());"),
+            function("storage.rs", "save").until_then("persister.save(Change::default());"),
             function("storage.rs", "restore"),
         ],
         revises: &[],
@@ -251,7 +251,7 @@ if let Role::Leader(leader) = &mut self.role {
             "Tag::encode",
             "Tag::decode",
             "Change",
-            "Persister::save_later",
+            "Persister::save",
             "Persister::raft_state",
         ],
     },
@@ -517,21 +517,21 @@ Ok(())",
         writes: &[
             function("clerk.rs", "send_until_answered"),
             function("clerk.rs", "answer_of_group"),
-            function("server.rs", "execute"),
+            function("server.rs", "submit"),
+            function("server.rs", "reply_from_output"),
             function("machine.rs", "serve"),
         ],
         revises: &[],
         given: &[
             "key2shard",
-            "Store::key",
-            "Store::send",
+            "Command::key",
             "Identity::request",
-            "Config::servers_of",
-            "EndpointCache::group",
-            "Clerk::newest",
+            "Owners::group_of",
+            "Group::ask_all",
+            "Owners::pause_and_refresh",
             "Rsm::submit",
             "ExactlyOnce::apply",
-            "has_caught_up",
+            "check_caught_up",
         ],
     },
     Guide {
@@ -540,21 +540,21 @@ Ok(())",
         writes: &[
             function("configurations.rs", "follow_configurations").until_then(
                 "
-while self.rsm.inspect(|group| group.config().num) == 0 {
-    self.rsm.submit(Command::Reconfigure(controller.query(1).await)).await.ok();
+while self.replica.config_num() == 0 {
+    self.replica.submit(Command::Reconfigure(controller.query(1).await)).await.ok();
     tokio::time::sleep(POLL_INTERVAL).await;
 }",
             ),
             function("machine.rs", "reconfigure").until_then(
                 "
 if next.num == 1 && self.config.num == 0 {
-    self.shards.fill(Status::Serving(Shard::default()));
+    self.shards.fill_with(|| Status::Serving(Data::default()));
     self.config = next;
 }",
             ),
         ],
         revises: &[function("machine.rs", "serve")],
-        given: &["Shared::is_leader", "Rsm::inspect", "Clerk::query"],
+        given: &["Shared::is_leader", "Replica::config_num", "Replica::submit", "Clerk::query"],
     },
     Guide {
         step: "4B",
@@ -562,17 +562,17 @@ if next.num == 1 && self.config.num == 0 {
         writes: &[
             function("movers.rs", "move_shards").until_then(
                 r#"
-let empty = crate::Shard::<R::Store>::default();
-let empty = Bytes::from(crate::handover::SHARD.encode(&empty).expect("it is a shard"));
+let empty = crate::Shard::default();
+let empty = bytes::Bytes::from(crate::SHARD.encode(&empty).expect("it is a shard"));
 loop {
-    let arrivals = self.rsm.inspect(|group| group.arrivals().clone());
+    let arrivals = self.replica.arrivals();
     for (id, _) in arrivals.into_iter().filter(|(_, it)| !it.installed) {
-        self.rsm.submit(Command::Install { id, contents: empty.clone() }).await.ok();
+        self.replica.submit(Command::Install { id, contents: empty.clone() }).await.ok();
     }
     tokio::time::sleep(CHECK_INTERVAL).await;
 }"#,
             ),
-            function("server.rs", "departing_shard"),
+            function("server.rs", "pull"),
             function("machine.rs", "install").until_then(
                 "
 if let Some(arrival) = self.arrivals.get_mut(&id) {
@@ -587,9 +587,11 @@ if let Some(arrival) = self.arrivals.get_mut(&id) {
             "Arrival",
             "Departure::Ready",
             "Command::Install",
+            "Replica::arrivals",
+            "Rsm::inspect",
             "EndpointCache::group",
             "Group::ask_all",
-            "SourceCalls::request_shard",
+            "ShardKvService::pull",
         ],
     },
     Guide {
@@ -597,7 +599,7 @@ if let Some(arrival) = self.arrivals.get_mut(&id) {
         section: "no-write-is-lost-or-repeated",
         writes: &[],
         revises: &[
-            function("server.rs", "departing_shard"),
+            function("server.rs", "pull"),
             function("machine.rs", "serve"),
             function("movers.rs", "move_shards"),
         ],
@@ -620,9 +622,9 @@ if let Some(arrival) = self.arrivals.get_mut(&id) {
     Guide {
         step: "4B",
         section: "the-old-owner-deletes-its-copy",
-        writes: &[function("server.rs", "delete_shard").until_then("Ok(())")],
+        writes: &[function("server.rs", "delete").until_then("Ok(())")],
         revises: &[function("movers.rs", "move_shards")],
-        given: &["SourceCalls::request_deletion", "Command::Settle"],
+        given: &["ShardKvService::delete", "Command::Settle"],
     },
     Guide {
         step: "4B",

@@ -31,7 +31,7 @@ impl Adapter for Groups {
     }
 
     fn new_clerk(&self, controller: &[End], make_end: MakeEnd) -> Box<dyn shardkv_tests::Clerk> {
-        Box::new(LinkedClerk(Opaque::new(ShardClerk::for_store(controller, make_end))))
+        Box::new(LinkedClerk(Opaque::new(ShardClerk::new(controller, make_end))))
     }
 
     fn key2shard(&self, key: &str) -> usize {
@@ -39,22 +39,20 @@ impl Adapter for Groups {
     }
 
     fn serves(&self, server: &ServerHandle, shard: usize) -> Option<bool> {
-        let serves = |group: &ShardKv| matches!(group.shards()[shard], Status::Serving(_));
+        let serves = |group: &ShardKv| matches!(group.shards[shard], Status::Serving(_));
         Some(server.downcast::<GroupServer>().inspect(serves))
     }
 
     fn has_settled(&self, server: &ServerHandle, num: ConfigNum) -> Option<bool> {
         Some(server.downcast::<GroupServer>().inspect(|group| {
-            group.config().num == num
-                && group.arrivals().is_empty()
-                && group.departures().is_empty()
+            group.config.num == num && group.arrivals.is_empty() && group.departures.is_empty()
         }))
     }
 
     fn describe(&self, server: &ServerHandle) -> Option<String> {
         server.downcast::<GroupServer>().rsm().try_inspect(|machine| {
-            let (group, num) = (machine.lab(), machine.lab().config().num);
-            let (arriving, leaving) = (group.arrivals().keys(), group.departures().keys());
+            let (group, num) = (machine.lab(), machine.lab().config.num);
+            let (arriving, leaving) = (group.arrivals.keys(), group.departures.keys());
             format!("configuration {num}, arriving {arriving:?}, leaving {leaving:?}")
         })
     }

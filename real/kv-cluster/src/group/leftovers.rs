@@ -33,8 +33,7 @@ pub async fn delete_leftover_shards(server: GroupServer, directory: Directory) {
     loop {
         let earlier = server.inspect(ready_departures);
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let (now, config) =
-            server.inspect(|group| (ready_departures(group), group.config().clone()));
+        let (now, config) = server.inspect(|group| (ready_departures(group), group.config.clone()));
         for id in now {
             if earlier.contains(&id)
                 && server.raft().get_state().1
@@ -49,7 +48,7 @@ pub async fn delete_leftover_shards(server: GroupServer, directory: Directory) {
 
 /// Returns the outgoing transfers whose data the group holds.
 fn ready_departures(group: &ShardKv) -> Vec<HandOver> {
-    let ready = group.departures().iter().filter(|(_, shard)| matches!(shard, Departure::Ready(_)));
+    let ready = group.departures.iter().filter(|(_, shard)| matches!(shard, Departure::Ready(_)));
     ready.map(|(id, _)| *id).collect()
 }
 
@@ -104,7 +103,7 @@ mod tests {
         for (num, gid) in [(1, OTHER), (2, OWN), (3, OWN)] {
             reconfigure(&owner, num, gid).await.expect("the server is the leader");
         }
-        let config = owner.server().inspect(|group| group.config().clone());
+        let config = owner.server().inspect(|group| group.config.clone());
         let is_confirmed_by = async |gid| {
             let status =
                 Service::new("StatusService", move |_, _: StatusServiceRequest| async move {

@@ -2,13 +2,35 @@
 
 use std::sync::Arc;
 
-use kvraft::StateMachine;
+use bytes::Bytes;
+use kvraft::{StateMachine, session::Request};
 use kvraft_durable::{Call, DurableMachine, Growth};
 use labgob::{DecodeError, Decoder, Tag};
-use shardctrler::Gid;
-use shardkv::{HandOver, Output, Status, key2shard};
+use serde::{Deserialize, Serialize};
+use shardctrler::{Config, Gid};
+use shardkv::{GROUP_STATE_TAG, HandOver, Output, Status, key2shard};
 
-use super::{ChunkedTransport, Command, Departure, Shard, ShardKv};
+use super::{ChunkedTransport, Departure, Shard, ShardKv};
+
+/// An entry in a group's log. The variants are those of [`shardkv::Command`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Command {
+    /// A client's request, which may be a Redis command.
+    Client(Request<crate::Command>),
+    /// Switches to the next configuration.
+    Reconfigure(Config),
+    /// Stores the data of an arriving shard.
+    Install {
+        /// The transfer that the data belongs to.
+        id: HandOver,
+        /// An encoded shard, or one chunk of it.
+        contents: Bytes,
+    },
+    /// Deletes the data of a departing shard.
+    Delete(HandOver),
+    /// Completes the transfer of an arrived shard.
+    Settle(HandOver),
+}
 
 /// The replicated state of a real group.
 #[derive(Clone, Debug)]
@@ -20,7 +42,7 @@ pub struct GroupMachine {
 impl GroupMachine {
     /// Creates a group that has not applied any configuration yet.
     pub fn new(gid: Gid) -> Self {
-        GroupMachine { lab: ShardKv::for_store(gid), incomplete: ChunkedTransport::default() }
+        GroupMachine { lab: ShardKv::new(gid), incomplete: ChunkedTransport::default() }
     }
 
     /// Returns the state without the incomplete shards.
@@ -30,46 +52,52 @@ impl GroupMachine {
 
     /// Returns whether the group is waiting for the data of this transfer.
     pub(super) fn awaits(&self, id: HandOver) -> bool {
-        self.lab.arrivals().get(&id).is_some_and(|arrival| !arrival.installed)
+        self.lab.arrivals.get(&id).is_some_and(|arrival| !arrival.installed)
     }
 
     /// Returns all shard data that the group stores, including that of unfinished transfers.
     fn stored_shards(&self) -> impl Iterator<Item = &Shard> {
-        let owned = self.lab.shards().iter().filter_map(|status| match status {
-            Status::Serving(shard) | Status::Parked(shard) => Some(shard),
-            Status::Absent | Status::Arriving => None,
-        });
-        let departing = self.lab.departures().values().filter_map(|departure| match departure {
+        let departing = self.lab.departures.values().filter_map(|departure| match departure {
             Departure::Ready(shard) => Some(&**shard),
             Departure::Expected => None,
         });
-        owned.chain(departing).chain(self.incomplete.shards())
+        self.lab.owned_data().chain(departing).chain(self.incomplete.shards())
     }
 }
 
 impl StateMachine for GroupMachine {
-    const ENTRY: Option<Tag> = ShardKv::ENTRY;
+    const ENTRY: Option<Tag> = <shardkv::ShardKv>::ENTRY;
 
     type Command = Command;
     type Output = Output;
 
     fn apply(&mut self, command: Command) -> Output {
-        let Command::Install { id, contents } = command else { return self.lab.apply(command) };
-        if self.awaits(id)
-            && let Some(shard) = self.incomplete.receive(id, &contents)
-        {
-            self.lab.install(id, shard);
+        match command {
+            Command::Client(request) => {
+                let shard = self.lab.served_shard(key2shard(request.command.key()));
+                return shard.map_or(Output::WrongGroup, |it| Output::Answer(it.apply(request)));
+            }
+            Command::Reconfigure(config) => self.lab.reconfigure(config),
+            Command::Install { id, contents } => {
+                if self.awaits(id)
+                    && let Some(shard) = self.incomplete.receive(id, &contents)
+                {
+                    self.lab.install(id, shard);
+                }
+            }
+            Command::Delete(id) => drop(self.lab.departures.remove(&id)),
+            Command::Settle(id) => drop(self.lab.arrivals.remove(&id)),
         }
         Output::Done
     }
 
     fn snapshot(&self, out: &mut Vec<u8>) {
-        self.lab.snapshot(out);
+        GROUP_STATE_TAG.encode_into(&self.lab, out).expect("a group's state can be encoded");
         self.incomplete.snapshot(out);
     }
 
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.lab.restore(from)?;
+        self.lab = from.get_tagged(GROUP_STATE_TAG)?;
         self.incomplete = ChunkedTransport::restore(from)?;
         Ok(())
     }
@@ -105,7 +133,7 @@ impl DurableMachine for GroupMachine {
     }
 
     fn stored_replies(&mut self) -> Vec<(Call, &mut String)> {
-        let (shards, departures) = self.lab.data_mut();
+        let ShardKv { shards, departures, .. } = &mut self.lab;
         let owned = shards.iter_mut().filter_map(|status| match status {
             Status::Serving(shard) | Status::Parked(shard) => Some(shard),
             Status::Absent | Status::Arriving => None,
@@ -119,7 +147,7 @@ impl DurableMachine for GroupMachine {
 
     fn stored_output(&self, command: &Command) -> Option<Output> {
         let Command::Client(request) = command else { return None };
-        let Status::Serving(shard) = &self.lab.shards()[key2shard(request.command.key())] else {
+        let Status::Serving(shard) = &self.lab.shards[key2shard(request.command.key())] else {
             return None;
         };
         shard.stored_output(request).map(Output::Answer)
@@ -133,9 +161,6 @@ impl DurableMachine for GroupMachine {
 
 #[cfg(test)]
 mod tests {
-    use kvraft::session::Request;
-    use shardctrler::Config;
-
     use super::*;
 
     fn reconfigure(group: &mut GroupMachine, num: u64, gid: Gid) {

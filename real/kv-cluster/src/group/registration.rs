@@ -76,7 +76,7 @@ impl Registration {
         accepts_loss: bool,
     ) -> anyhow::Result<()> {
         let (gid, id) = (self.gid, server.raft().group_id().await);
-        let has_data = || server.inspect(|group| group.config().num > 0);
+        let has_data = || server.inspect(|group| group.config.num > 0);
         // A server that sees no data may only be behind. Once a command that it has submitted is
         // applied, so is every earlier entry, and the group really has none. The command deletes a
         // transfer of configuration 0, which has no transfers, so it changes nothing.

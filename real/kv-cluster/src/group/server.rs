@@ -1,26 +1,19 @@
-//! Runs the lab's server on a durable state machine, and serves its RPCs with the real commands.
+//! Serves a group's RPCs with the real commands, and runs the lab's tasks on a durable state machine.
+
+use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
-use kvraft::{NotLeader, clerk::Group, session::Request};
+use futures::{FutureExt, future::BoxFuture};
+use kvraft::{NotLeader, session::Request};
 use kvraft_durable::DurableRsm;
-use labrpc::{ClientEnd, Service};
+use labrpc::{ClientEnd, End, Service};
 use raft::Raft;
 use raft_durable::DurableRaft;
-use shardkv::{
-    HandOver, Output, Place, Refusal, ServerRpcClient, ShardKvServer,
-    generic::{Replicated, SourceCalls, Store, WrongGroup, answer_of_group},
-};
-use tarpc::{
-    client::RpcError,
-    context::{self, Context},
-    server::Serve,
-};
+use shardctrler::ConfigNum;
+use shardkv::{Arrival, HandOver, Output, Place, Refusal, Replica, Shared, reply_from_output};
+use tarpc::{context::Context, server::Serve};
 
-use super::{Chunk, ChunkedTransport, Command, GroupMachine, ShardKv, next_piece};
-use crate::{
-    Kv,
-    clerk::{probe, send_any_size},
-};
+use super::{Chunk, ChunkedTransport, Command, GroupMachine, Shard, ShardKv, source::Source};
 
 /// The RPCs of [`shardkv::ShardKvService`] in the same order, with the real commands.
 #[tarpc::service]
@@ -49,20 +42,28 @@ pub type ShardPieceEnd = ClientEnd<ShardPieceServiceRequest, ShardPieceServiceRe
 
 /// A server of a group. Clones are handles to the same server.
 #[derive(Clone)]
-pub struct GroupServer(ShardKvServer<DurableGroup>);
+pub struct GroupServer {
+    rsm: DurableRsm<GroupMachine>,
+    lab: Arc<Shared>,
+}
 
 impl GroupServer {
-    /// Like [`ShardKvServer::start`], for any storage.
+    /// Like [`shardkv::ShardKvServer::start`], for any storage.
     pub fn on_storage(place: Place) -> GroupServer {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
         let (name, machine) = (peers[me].server_name().unwrap_or_default(), GroupMachine::new(gid));
         let rsm = DurableRsm::on_storage(peers, me, persister, raft_state_bytes_max, machine);
-        GroupServer(ShardKvServer::start_tasks(DurableGroup(rsm), name, &controller, make_end))
+        // An unreadable reply of the controller must not stop this server.
+        let controller: Vec<End> = controller.iter().map(End::lenient).collect();
+        let destination = rsm.clone();
+        let source = Arc::new(move |name: &str| Source::end(make_end(name), destination.clone()));
+        let lab = Shared::start_tasks(DurableReplica(rsm.clone()), gid, name, &controller, source);
+        GroupServer { rsm, lab }
     }
 
     /// Returns the replicated state machine.
     pub fn rsm(&self) -> &DurableRsm<GroupMachine> {
-        &self.0.rsm().0
+        &self.rsm
     }
 
     /// Returns the underlying Raft server.
@@ -72,7 +73,7 @@ impl GroupServer {
 
     /// Calls `look` on the local state, which may be stale.
     pub fn inspect<T>(&self, look: impl FnOnce(&ShardKv) -> T) -> T {
-        self.0.rsm().inspect(look)
+        self.rsm.inspect(|machine| look(&machine.lab))
     }
 
     /// Returns this server's RPC services for clerks, other groups and its peers.
@@ -90,99 +91,71 @@ impl GroupServer {
 
     /// Stops the server.
     pub fn kill(&self) {
-        self.0.kill();
+        self.lab.kill();
+        self.rsm.kill();
+    }
+
+    /// Returns the frozen data of a departing shard, if this server has it.
+    fn departing_shard(&self, id: HandOver) -> Result<Arc<Shard>, Refusal> {
+        self.lab.check_config_reached(id.num)?;
+        self.inspect(|group| group.departing_shard(id)).ok_or(Refusal::NotReady)
     }
 }
 
 impl ShardKvService for GroupServer {
     async fn submit(self, _: Context, request: Request<crate::Command>) -> Result<String, Refusal> {
-        self.0.execute(request).await
+        self.lab.check_caught_up()?;
+        reply_from_output(self.rsm.submit(Command::Client(request)).await)
     }
 
     async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
-        Ok(ChunkedTransport::encode(id, &*self.0.departing_shard(id)?))
+        Ok(ChunkedTransport::encode(id, &*self.departing_shard(id)?))
     }
 
     async fn delete(self, _: Context, id: HandOver) -> Result<(), Refusal> {
-        self.0.delete_shard(id).await
+        self.rsm.submit(Command::Delete(id)).await.map(drop).map_err(|_| Refusal::WrongLeader)
     }
 }
 
 impl ShardPieceService for GroupServer {
     async fn piece(self, _: Context, id: HandOver, number: u64) -> Result<Bytes, Refusal> {
-        Chunk::encode(id, &*self.0.departing_shard(id)?, number).ok_or(Refusal::NotReady)
+        Chunk::encode(id, &*self.departing_shard(id)?, number).ok_or(Refusal::NotReady)
     }
 }
 
-/// Returns the client for the real RPCs of a server that the lab has looked up.
-fn real_client(server: &ServerRpcClient) -> ShardKvServiceClient<ServerEnd> {
-    server.end().client().into()
+/// Returns the client for the real RPCs of a server.
+pub(crate) fn real_client(server: &End) -> ShardKvServiceClient<ServerEnd> {
+    server.client().into()
 }
 
-impl Store for Kv {
-    fn key(command: &crate::Command) -> &str {
-        command.key()
-    }
+/// The durable state machine, as the lab's tasks see it.
+struct DurableReplica(DurableRsm<GroupMachine>);
 
-    async fn send(
-        group: &mut Group<ServerRpcClient>,
-        request: &Request<crate::Command>,
-    ) -> Option<Result<String, WrongGroup>> {
-        let attempt = |server, request: &Request<_>| {
-            let (server, request) = (real_client(&server), request.clone());
-            async move { Ok(answer_of_group(server.submit(context::current(), request).await?)) }
-        };
-        send_any_size(group, request, probe(request).as_ref(), Result::is_err, attempt).await
-    }
-}
-
-/// The durable state machine, as the lab's tasks and handlers use it.
-struct DurableGroup(DurableRsm<GroupMachine>);
-
-impl Replicated for DurableGroup {
-    type Store = Kv;
-
+impl Replica for DurableReplica {
     fn raft(&self) -> &Raft {
         self.0.raft().lab()
     }
 
-    fn inspect<T>(&self, look: impl FnOnce(&ShardKv) -> T) -> T {
-        self.0.inspect(|group| look(&group.lab))
+    fn config_num(&self) -> ConfigNum {
+        self.0.inspect(|group| group.lab.config.num)
     }
 
-    async fn submit(&self, command: Command) -> Result<Output, NotLeader> {
-        self.0.submit(command).await
+    fn arrivals(&self) -> BTreeMap<HandOver, Arrival> {
+        self.0.inspect(|group| group.lab.arrivals.clone())
     }
 
-    fn kill(&self) {
-        self.0.kill();
+    fn has_sessions(&self) -> bool {
+        self.0.inspect(|group| group.lab.owned_data().any(|shard| !shard.sessions().is_empty()))
     }
-}
 
-impl SourceCalls for DurableGroup {
-    /// Asks for the next chunk, or else for the start of the shard. Data that cannot be decoded
-    /// counts as a refusal, because in the log it would stop every server.
-    async fn request_shard(
-        &self,
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> Result<Option<Bytes>, RpcError> {
-        let reply = match self.0.inspect(|group| group.incomplete.next_chunk(id)) {
-            Some(number) => {
-                let client = ShardPieceServiceClient::from(server.end().client());
-                client.piece(context::current(), id, number).await?
-            }
-            None => real_client(&server).pull(context::current(), id).await?,
+    fn submit(&self, command: shardkv::Command) -> BoxFuture<'_, Result<Output, NotLeader>> {
+        let command = match command {
+            shardkv::Command::Client(_) => unreachable!("the tasks submit no client's request"),
+            shardkv::Command::Reconfigure(config) => Command::Reconfigure(config),
+            shardkv::Command::Install { id, contents } => Command::Install { id, contents },
+            shardkv::Command::Delete(id) => Command::Delete(id),
+            shardkv::Command::Settle(id) => Command::Settle(id),
         };
-        let warn =
-            |error: &_| tracing::warn!("cannot decode the data of shard {}: {error}", id.shard);
-        Ok(reply.ok().filter(|contents| next_piece(contents).inspect_err(warn).is_ok()))
-    }
-
-    async fn request_deletion(
-        server: ServerRpcClient,
-        id: HandOver,
-    ) -> Result<Option<()>, RpcError> {
-        Ok(real_client(&server).delete(context::current(), id).await?.ok())
+        self.0.submit(command).boxed()
     }
 }

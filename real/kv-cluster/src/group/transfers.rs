@@ -88,9 +88,9 @@ impl Transfers {
     /// Returns the unfinished transfers, each with the time at which it was first seen.
     fn refresh_unfinished_transfers(&self) -> TransferFirstSeenTimes {
         let now = self.server.inspect(|group| {
-            let arrivals = group.arrivals().iter().filter(|(_, arrival)| !arrival.installed);
+            let arrivals = group.arrivals.iter().filter(|(_, arrival)| !arrival.installed);
             let is_here = |departure: &Departure| matches!(departure, Departure::Ready(_));
-            let departures = group.departures().iter().filter(|(_, departure)| is_here(departure));
+            let departures = group.departures.iter().filter(|(_, departure)| is_here(departure));
             let arrivals = arrivals.map(|(id, _)| (*id, false));
             arrivals.chain(departures.map(|(id, _)| (*id, true))).collect::<Vec<_>>()
         });
@@ -117,7 +117,7 @@ impl Transfers {
         // Configuration 0 has no transfers, so this command is a no-op that goes through the log.
         let barrier = Command::Delete(HandOver { num: 0, ..id });
         self.submit(barrier).await?;
-        let knows = |group: &GroupMachine| (group.lab.config().num >= id.num).then(|| ask(group));
+        let knows = |group: &GroupMachine| (group.lab.config.num >= id.num).then(|| ask(group));
         self.server.rsm().inspect(knows).ok_or(Refusal::NotReady)
     }
 
@@ -142,7 +142,7 @@ impl TransferService for Transfers {
 
     async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
         let contents = match self
-            .read_state_for_transfer(id, |group| group.lab.departures().get(&id).cloned())
+            .read_state_for_transfer(id, |group| group.lab.departures.get(&id).cloned())
             .await?
         {
             // This group has not yet received the data from the shard's previous owner.
@@ -284,7 +284,7 @@ pub(crate) mod tests {
             .await
             .expect("the group is waiting for this shard");
         assert_eq!(group.clone().awaits(current(), arrival).await, Ok(false));
-        let is_settled = |group: &ShardKv| !group.arrivals().contains_key(&arrival);
+        let is_settled = |group: &ShardKv| !group.arrivals.contains_key(&arrival);
         assert!(
             group.server.inspect(is_settled),
             "the transfer must be complete, or the group would keep calling the lost source group"

@@ -32,7 +32,7 @@ impl Wiring {
     }
 
     pub(crate) fn real_shard_clerk(&self) -> ShardClerk {
-        ShardClerk::for_store(&self.ends("controller"), self.make_end())
+        ShardClerk::new(&self.ends("controller"), self.make_end())
     }
 }
 

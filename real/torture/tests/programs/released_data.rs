@@ -172,7 +172,7 @@ fn assert_lab_4_is_whole(release: &str, controller: &str) {
     assert_all_keys_readable(release, |party| {
         let ends: Vec<End> = controller.split(',').map(|address| party.end(address)).collect();
         let make_end = Directory::new(party.clone()).make_end();
-        AnyClerk::Lab4(Box::new(ShardClerk::for_store(&ends, make_end)))
+        AnyClerk::Lab4(Box::new(ShardClerk::new(&ends, make_end)))
     });
 }
 

@@ -220,7 +220,7 @@ fn clerks_and_transfers_finish_if_replies_take_three_seconds() {
         let directory = Directory::new(Party::new("lab", "test").expect("the names are valid"));
         let addresses = lab.controller.addresses();
         let controller: Vec<End> = addresses.split(',').map(|one| directory.end(one)).collect();
-        let mut clerk = ShardClerk::for_store(&controller, directory.make_end());
+        let mut clerk = ShardClerk::new(&controller, directory.make_end());
         let put = Command::Put { key: stored_key("k", slot("k")), value: value.clone() };
         let put = tokio::time::timeout(WAIT_MAX, clerk.submit(put));
         put.await.expect("the clerk gets its reply");

@@ -39,7 +39,7 @@ async fn check_rejoin(gid: u64, restarts: bool) {
     let new = slow.start_shardkv(gid, "c", &disks);
     controller.join([(gid, names("c"))].into()).await.expect("the group has left");
     if restarts {
-        while new.iter().all(|server| server.rsm().inspect(|group| group.config().num == 0)) {
+        while new.iter().all(|server| server.rsm().inspect(|group| group.config.num == 0)) {
             sleep_ms(10).await;
         }
         stop(&wiring, "c", &new);

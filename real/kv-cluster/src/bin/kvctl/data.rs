@@ -65,7 +65,7 @@ async fn create_clerk(connection: &ConnectionArgs, key: &str) -> anyhow::Result<
         if let Some(reason) = router.refusal(config.shards[shard], addresses).await {
             anyhow::bail!(reason);
         }
-        let clerk = ShardClerk::for_store(&controller, router.directory().make_end());
+        let clerk = ShardClerk::new(&controller, router.directory().make_end());
         return Ok(AnyClerk::Lab4(Box::new(clerk)));
     }
     let ends = OneGroup::new(&party, connection.required_addresses()?).ends();

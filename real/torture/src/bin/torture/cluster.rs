@@ -96,7 +96,7 @@ impl Connections {
             Connections::Lab4(controller, known) => {
                 let known = known.clone();
                 let make_end = Arc::new(move |address: &str| known[address].clone());
-                AnyClerk::Lab4(Box::new(ShardClerk::for_store(controller, make_end)))
+                AnyClerk::Lab4(Box::new(ShardClerk::new(controller, make_end)))
             }
         }
     }

@@ -1,0 +1,53 @@
+//! The view that a server's background tasks have of their group. The lab provides this file.
+
+use std::collections::BTreeMap;
+
+use futures::{FutureExt, future::BoxFuture};
+use kvraft::{NotLeader, Rsm};
+use raft::Raft;
+use shardctrler::ConfigNum;
+
+use crate::{Arrival, Command, HandOver, Output, ShardKv};
+
+/// One server's copy of the state of its group, and the log through which that state changes. In
+/// this lab it is always the server's `Rsm<ShardKv>`. The tasks need no keys or values, so they also
+/// work for a server that stores other data.
+pub trait Replica: Send + Sync {
+    /// Returns the underlying Raft server.
+    fn raft(&self) -> &Raft;
+
+    /// Returns the number of the latest configuration that this server has applied.
+    fn config_num(&self) -> ConfigNum;
+
+    /// Returns the unfinished incoming transfers.
+    fn arrivals(&self) -> BTreeMap<HandOver, Arrival>;
+
+    /// Returns whether any client has used one of the group's shards.
+    fn has_sessions(&self) -> bool;
+
+    /// Puts a command into the group's log, and returns its output once this server has applied it.
+    /// Await the result, as for [`Rsm::submit`].
+    fn submit(&self, command: Command) -> BoxFuture<'_, Result<Output, NotLeader>>;
+}
+
+impl Replica for Rsm<ShardKv> {
+    fn raft(&self) -> &Raft {
+        Rsm::raft(self)
+    }
+
+    fn config_num(&self) -> ConfigNum {
+        self.inspect(|group| group.config.num)
+    }
+
+    fn arrivals(&self) -> BTreeMap<HandOver, Arrival> {
+        self.inspect(|group| group.arrivals.clone())
+    }
+
+    fn has_sessions(&self) -> bool {
+        self.inspect(|group| group.owned_data().any(|shard| !shard.sessions().is_empty()))
+    }
+
+    fn submit(&self, command: Command) -> BoxFuture<'_, Result<Output, NotLeader>> {
+        Rsm::submit(self, command).boxed()
+    }
+}
