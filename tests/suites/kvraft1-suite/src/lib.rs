@@ -3,16 +3,12 @@
 //! The tests and their harness are in the crate `kvraft1-tests`, which depends on no lab. An edit of
 //! the solution therefore recompiles only this crate. `interface.rs` calls the methods that the
 //! tests require.
-//!
-//! To write your own test in another crate, use [`Group`], with the clients of `kvsrv1_suite`.
 
 #![warn(clippy::disallowed_methods)]
 
-mod group;
 mod interface;
 mod solution;
 
-pub use group::{Group, Server};
 pub use interface::Counter;
 
 /// Returns the tests of Lab 4, in the course's order.

@@ -1,11 +1,9 @@
 //! Puts the solution's server, clerks and locks behind the traits through which the tests call
 //! them.
 
-use std::ops::DerefMut;
-
 use kvsrv1::{Error, KvClerk, Version};
 use kvsrv1_tests::{
-    Adapter, OpaqueCall, Solution,
+    Adapter, OpaqueCall,
     api::{self, DynClerk},
     opaque_call,
 };
@@ -31,26 +29,20 @@ impl Adapter for LinkedSolution {
     }
 }
 
-impl Solution for LinkedSolution {
-    fn adapter() -> &'static dyn Adapter {
-        &Self
-    }
-}
-
 /// Hides the type of a clerk of Lab 2, 4 or 5 from the tests.
 pub fn link_clerk(clerk: impl KvClerk + 'static) -> api::Clerk {
-    api::Clerk::new(LinkedClerk(Box::new(clerk)))
+    api::Clerk::new(LinkedClerk(clerk))
 }
 
 /// Returns the clerk that was passed to [`link_clerk`].
 pub fn linked_clerk<C: 'static>(clerk: &api::Clerk) -> &C {
-    &clerk.downcast::<LinkedClerk<Box<C>>>().0
+    &clerk.downcast::<LinkedClerk<C>>().0
 }
 
-/// A box with a solution's clerk, or a reference to one, that the tests can call.
-pub struct LinkedClerk<P>(pub P);
+/// A solution's clerk that the tests can call.
+struct LinkedClerk<C>(C);
 
-impl<P: DerefMut<Target: KvClerk> + Send> api::KvClerk for LinkedClerk<P> {
+impl<C: KvClerk> api::KvClerk for LinkedClerk<C> {
     async fn get(&mut self, key: &str) -> api::GetResult {
         self.0.get(key).await.map_err(to_tests_error)
     }
@@ -85,7 +77,7 @@ impl KvClerk for TestClerk<'_> {
     }
 }
 
-pub(crate) fn to_tests_error(error: Error) -> api::Error {
+fn to_tests_error(error: Error) -> api::Error {
     match error {
         Error::NoKey => api::Error::NoKey,
         Error::Version => api::Error::Version,
@@ -93,7 +85,7 @@ pub(crate) fn to_tests_error(error: Error) -> api::Error {
     }
 }
 
-pub(crate) fn to_labs_error(error: api::Error) -> Error {
+fn to_labs_error(error: api::Error) -> Error {
     match error {
         api::Error::NoKey => Error::NoKey,
         api::Error::Version => Error::Version,

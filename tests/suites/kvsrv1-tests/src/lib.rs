@@ -28,13 +28,14 @@ pub use harness::{
     endpoints::{CallDetector, Endpoints},
     events::trace_call,
     memory::CountingAllocator,
-    solution::{Adapter, Lock, RegisteredSolution, Solution, register},
-    tester::{SERVER_NAME, Tester, TesterOf},
+    solution::{Adapter, Lock, register},
+    tester::{SERVER_NAME, Tester},
     workload::{PutCounts, numbered_keys, spawn_concurrent_writers},
 };
 pub use simulator::Reliability;
 
-/// Returns the tests of Lab 2, in the course's order. They run on the [`RegisteredSolution`].
+/// Returns the tests of Lab 2, in the course's order. They run on the solution that was passed to
+/// [`register`].
 pub fn cases() -> Vec<simulator::Case> {
     [&official::cases(), &extra::cases(), scenarios::CASES].concat()
 }

@@ -19,11 +19,7 @@ pub use self::rules::slow_peers::UncertainPut;
 use crate::{
     Reliability::Reliable,
     SERVER_NAME, Tester,
-    harness::{
-        api::KvClerk,
-        client::result_name,
-        solution::{adapter, start_server},
-    },
+    harness::{api::KvClerk, client::result_name, solution::start_server},
 };
 
 const CASES: &[Case] = cases! {
@@ -58,7 +54,7 @@ async fn racing_handlers(sim: Sim) {
 /// at each use of the server's lock in turn, and the second arrives during the pause.
 async fn preempted_put(sim: Sim) {
     let tester = Tester::new(&sim, 1, Reliable, Latency::Jitter);
-    let services = Arc::new(start_server(adapter()));
+    let services = Arc::new(start_server());
     tester.begin(sim.title());
     let lock = find_server_lock(&tester, &services).await;
     let lock = lock.unwrap_or_else(|why| sim.skip_for_design(why));

@@ -52,12 +52,6 @@ impl<C> Client<C> {
         let clerk = labrpc::tasks::on_behalf_of(endpoints.name(), || make_clerk(&endpoints));
         Client { clerk, endpoints, tester: tester.clone(), pace: Arc::default() }
     }
-
-    /// Returns the same client, with `clerk` in the place of its clerk.
-    pub fn with_clerk<D>(&self, clerk: D) -> Client<D> {
-        let Client { endpoints, tester, pace, .. } = self;
-        Client { clerk, endpoints: endpoints.clone(), tester: tester.clone(), pace: pace.clone() }
-    }
 }
 
 impl<C: KvClerk> Client<C> {
@@ -175,28 +169,20 @@ impl<C: KvClerk> Client<C> {
         value: &str,
         version: Version,
     ) -> impl Future<Output = ()> + Send {
-        self.check_get_at(key, value, version, Location::caller())
-    }
-
-    /// Like [`Client::check_get`], but reports a failure at the source location `caller`.
-    pub async fn check_get_at(
-        &mut self,
-        key: &str,
-        value: &str,
-        version: Version,
-        caller: &'static Location<'static>,
-    ) {
-        let _step = self.tester.sim().begin_step_at(format_args!("Get({key})"), caller);
-        let message = match self.get_and_record(key).await {
-            Ok((v, n)) if v == value && n == version => return,
-            Ok((v, n)) => format!(
-                "Get({key}) returns ({v}, {n}) != ({value}, {version})\n\
+        let caller = Location::caller();
+        async move {
+            let _step = self.tester.sim().begin_step_at(format_args!("Get({key})"), caller);
+            let message = match self.get_and_record(key).await {
+                Ok((v, n)) if v == value && n == version => return,
+                Ok((v, n)) => format!(
+                    "Get({key}) returns ({v}, {n}) != ({value}, {version})\n\
                      expected the value {value:?} with version {version}, but got {v:?} with \
                      version {n}"
-            ),
-            Err(error) => format!("Get({key}) returns error = {error}"),
-        };
-        self.tester.sim().fail_with_symptom_at(Symptom::WrongResult, message, caller);
+                ),
+                Err(error) => format!("Get({key}) returns error = {error}"),
+            };
+            self.tester.sim().fail_with_symptom_at(Symptom::WrongResult, message, caller);
+        }
     }
 
     /// Repeats a Put with increasing versions, starting at `version`, until it certainly succeeds.
@@ -206,31 +192,27 @@ impl<C: KvClerk> Client<C> {
         &mut self,
         key: &str,
         value: &str,
-        version: Version,
-    ) -> impl Future<Output = Version> + Send {
-        self.put_at_least_once_at(key, value, version, Location::caller())
-    }
-
-    /// Like [`Client::put_at_least_once`], but reports a failure at the source location `caller`.
-    pub async fn put_at_least_once_at(
-        &mut self,
-        key: &str,
-        value: &str,
         mut version: Version,
-        caller: &'static Location<'static>,
-    ) -> Version {
-        let _step = self.tester.sim().begin_step_at(format_args!("Put({key})"), caller);
-        loop {
-            match self.put_and_record(key, value, version).await {
-                Ok(()) => return version + 1,
-                Err(Error::Maybe | Error::Version) => version += 1,
-                Err(Error::NoKey) if version == 0 => {}
-                Err(error) => {
-                    let message = format!(
-                        "Put {key} ver {version} err {error}\n\
+    ) -> impl Future<Output = Version> + Send {
+        let caller = Location::caller();
+        async move {
+            let _step = self.tester.sim().begin_step_at(format_args!("Put({key})"), caller);
+            loop {
+                match self.put_and_record(key, value, version).await {
+                    Ok(()) => return version + 1,
+                    Err(Error::Maybe | Error::Version) => version += 1,
+                    Err(Error::NoKey) if version == 0 => {}
+                    Err(error) => {
+                        let message = format!(
+                            "Put {key} ver {version} err {error}\n\
                              a Put to the key {key} with version {version} returned an unexpected error"
-                    );
-                    self.tester.sim().fail_with_symptom_at(Symptom::WrongResult, message, caller);
+                        );
+                        self.tester.sim().fail_with_symptom_at(
+                            Symptom::WrongResult,
+                            message,
+                            caller,
+                        );
+                    }
                 }
             }
         }

@@ -9,7 +9,7 @@ use super::{
     api::{Error, GetResult, KvClerk},
     client::result_name,
 };
-use crate::{Client, Solution, TesterOf};
+use crate::{Client, Tester};
 
 /// How long a call may take in a directed test when nothing is in its way. It allows for several
 /// elections and for slow retries.
@@ -21,7 +21,7 @@ pub(crate) const HOLD_DURATION: Duration = Duration::from_millis(200);
 /// A cause that the steps of a directed test prove: its stable ID, and its text.
 pub type StatedCause<'a> = (&'static str, &'a str);
 
-impl<S: Solution> TesterOf<S> {
+impl Tester {
     /// Awaits a call, and fails the test if that takes longer than [`CALL_TIME_LIMIT`].
     #[track_caller]
     pub fn expect_return<T>(
@@ -32,7 +32,7 @@ impl<S: Solution> TesterOf<S> {
         self.judge_return(what, call, || false)
     }
 
-    /// Like [`TesterOf::expect_return`], but the call decides the test's rule if `is_decisive` holds
+    /// Like [`Tester::expect_return`], but the call decides the test's rule if `is_decisive` holds
     /// when the call returns or its time is up.
     #[track_caller]
     pub fn judge_return<T>(

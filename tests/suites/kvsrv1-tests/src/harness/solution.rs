@@ -26,12 +26,6 @@ pub trait Lock: Send {
     fn release<'a>(&'a mut self, clerk: &'a mut dyn DynClerk) -> OpaqueCall<'a, ()>;
 }
 
-/// A solution whose server a [`TesterOf`](crate::TesterOf) can start.
-pub trait Solution: Clone + Send + Sync + 'static {
-    /// Returns the adapter that starts the server.
-    fn adapter() -> &'static dyn Adapter;
-}
-
 /// A test is a plain function of its simulation, so it finds the solution here.
 static ADAPTER: OnceLock<&dyn Adapter> = OnceLock::new();
 
@@ -46,17 +40,7 @@ pub(crate) fn adapter() -> &'static dyn Adapter {
     *ADAPTER.get().expect("the suite registers its solution before it returns any test")
 }
 
-/// The solution that was passed to [`register`].
-#[derive(Clone, Copy, Debug)]
-pub struct RegisteredSolution;
-
-impl Solution for RegisteredSolution {
-    fn adapter() -> &'static dyn Adapter {
-        adapter()
-    }
-}
-
 /// Starts the server, and returns its RPC services.
-pub(crate) fn start_server(adapter: &dyn Adapter) -> Server {
-    on_behalf_of(SERVER_NAME, || adapter.start_server())
+pub(crate) fn start_server() -> Server {
+    on_behalf_of(SERVER_NAME, || adapter().start_server())
 }

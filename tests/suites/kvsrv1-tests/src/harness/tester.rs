@@ -1,7 +1,6 @@
 //! The state that all parts of one test share.
 
 use std::{
-    marker::PhantomData,
     pin::Pin,
     sync::{
         Arc,
@@ -16,24 +15,16 @@ use rand::{RngExt, distr::Alphabetic, rngs::SmallRng};
 use run_protocol::Section;
 use simulator::{Lock, Reliability, Sim};
 
-use super::{
-    api::Clerk,
-    solution::{self, RegisteredSolution, Solution},
-};
+use super::{api::Clerk, solution};
 use crate::{Client, Endpoints};
 
 /// The name of the single server of Lab 2, which stores the configurations in Lab 5.
 pub const SERVER_NAME: &str = "server-0-0";
 
-/// The tester as the tests use it.
-pub type Tester = TesterOf<RegisteredSolution>;
-
-/// The network, history and statistics of one test of the solution `S`. Clones refer to the same
-/// test.
+/// The network, history and statistics of one test. Clones refer to the same test.
 #[derive(Clone)]
-pub struct TesterOf<S> {
+pub struct Tester {
     shared: Arc<TesterState>,
-    solution: PhantomData<S>,
 }
 
 struct TesterState {
@@ -49,7 +40,7 @@ struct TesterState {
     baseline: Lock<SectionStartCounters>,
 }
 
-impl<S: Solution> TesterOf<S> {
+impl Tester {
     /// Creates a tester with an empty network. `peers` is printed in the statistics line.
     ///
     /// The latency applies on both clocks. It limits the pace of clients that never pause, as CPU
@@ -71,20 +62,15 @@ impl<S: Solution> TesterOf<S> {
         let weak = Arc::downgrade(&shared);
         let count = move || weak.upgrade().map_or(0, |s| s.operations.load(Ordering::Relaxed));
         sim.set_work_done_reporter(move || format!("{} operations", count()));
-        Self { shared, solution: PhantomData }
+        Self { shared }
     }
 
     /// Creates a tester with Lab 2's server on its network, and prints the test's title.
     pub fn with_server(sim: &Sim, reliability: Reliability, latency: Latency) -> Self {
         let tester = Self::new(sim, 1, reliability, latency);
-        tester.net().add_server(SERVER_NAME, solution::start_server(S::adapter()));
+        tester.net().add_server(SERVER_NAME, solution::start_server());
         tester.begin(sim.title());
         tester
-    }
-
-    /// Returns a handle to the same test, in the type that clients and groups hold.
-    pub fn to_tester(&self) -> Tester {
-        Tester { shared: self.shared.clone(), solution: PhantomData }
     }
 
     /// Returns the simulation that runs this test.
@@ -122,8 +108,8 @@ impl<S: Solution> TesterOf<S> {
 
     /// Creates a client of Lab 2's server.
     pub(crate) fn create_client(&self) -> Client<Clerk> {
-        Client::new(&self.to_tester(), |endpoints| {
-            S::adapter().new_clerk(endpoints.endpoint_to(SERVER_NAME))
+        Client::new(self, |endpoints| {
+            solution::adapter().new_clerk(endpoints.endpoint_to(SERVER_NAME))
         })
     }
 
@@ -139,7 +125,7 @@ impl<S: Solution> TesterOf<S> {
     }
 
     /// Starts a task now, and returns a future of its output.
-    pub fn spawn<T, F>(&self, future: F) -> impl Future<Output = T> + use<S, T, F>
+    pub fn spawn<T, F>(&self, future: F) -> impl Future<Output = T> + use<T, F>
     where
         T: Send + 'static,
         F: Future<Output = T> + Send + 'static,

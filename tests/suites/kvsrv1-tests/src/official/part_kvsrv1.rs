@@ -15,7 +15,7 @@ use crate::{
         api::{Error, KvClerk},
         client::result_name,
         memory::HeapMeasurement,
-        solution::{adapter, start_server},
+        solution::start_server,
     },
     spawn_concurrent_writers,
 };
@@ -81,7 +81,7 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
     // In real time, delaying 40,000 calls would use up most of the test's time limit.
     let latency = if sim.clock() == Clock::Real { Latency::None } else { Latency::Jitter };
     let tester = Tester::new(&sim, 1, Reliable, latency);
-    let (heap, services) = HeapMeasurement::start(start_server(adapter()));
+    let (heap, services) = HeapMeasurement::start(start_server());
     tester.net().add_server(SERVER_NAME, services);
     let value = tester.random_letters(1000);
 
