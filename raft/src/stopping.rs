@@ -5,11 +5,7 @@
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
-    sync::{
-        Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread::{self, ThreadId},
+    sync::atomic::Ordering,
 };
 
 use crate::{
@@ -21,40 +17,11 @@ use crate::{
     state::{Core, Role},
 };
 
-/// Records whether a server has been killed.
-#[derive(Debug, Default)]
-pub(crate) struct KillSwitch {
-    is_killed: AtomicBool,
-    /// The thread that is saving the server's state, if any. A test may kill the server from
-    /// [`Persister::watch`](crate::Persister::watch), and `kill` must then not wait for the lock
-    /// that the thread holds.
-    saving_thread: Mutex<Option<ThreadId>>,
-}
-
-impl KillSwitch {
-    /// Calls `save`, which may kill the server.
-    pub(crate) fn allow_during(&self, save: impl FnOnce()) {
-        *self.saving_thread() = Some(thread::current().id());
-        save();
-        *self.saving_thread() = None;
-    }
-
-    fn saving_thread(&self) -> MutexGuard<'_, Option<ThreadId>> {
-        self.saving_thread.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Raft {
     /// Stops the server. After this returns, it is not the leader, saves and delivers nothing, and
     /// refuses every RPC. Its tasks end.
     pub fn kill(&self) {
-        let switch = &self.shared.kill_switch;
-        if *switch.saving_thread() == Some(thread::current().id()) {
-            // `lock_unless_killed` does the rest as soon as the save returns.
-            switch.is_killed.store(true, Ordering::Release);
-        } else {
-            self.shared.stop(&mut self.shared.lock().core);
-        }
+        self.shared.stop(&mut self.shared.lock().core);
     }
 
     /// Returns whether the server has been killed, or has stopped after a panic.
@@ -76,13 +43,7 @@ impl Raft {
 
 impl Shared {
     pub(crate) fn is_killed(&self) -> bool {
-        self.kill_switch.is_killed.load(Ordering::Acquire)
-    }
-
-    /// Returns the reply of an RPC handler, or a refusal if the server has been killed. That may
-    /// have happened in the middle of the save on which the reply depends.
-    pub(crate) fn reply_unless_killed<T: Refusal>(&self, reply: Option<T>) -> T {
-        reply.filter(|_| !self.is_killed()).unwrap_or(T::REFUSAL)
+        self.is_killed.load(Ordering::Acquire)
     }
 
     /// Calls `work` with the server's lock held, or returns `None` if the server has been killed.
@@ -98,7 +59,7 @@ impl Shared {
             return None;
         }
         let result = catch_unwind(AssertUnwindSafe(|| work(&mut guarded)));
-        if result.is_err() || self.is_killed() {
+        if result.is_err() {
             self.stop(&mut guarded.core);
         }
         Some(result.unwrap_or_else(|panic| resume_unwind(panic)))
@@ -106,7 +67,7 @@ impl Shared {
 
     /// Kills the server. The caller holds the lock, so no other thread is in the middle of a step.
     fn stop(&self, core: &mut Core) {
-        self.kill_switch.is_killed.store(true, Ordering::Release);
+        self.is_killed.store(true, Ordering::Release);
         core.role = Role::Follower;
         self.state.send_replace(core.state());
         self.apply.close();

@@ -185,7 +185,7 @@ impl Persister {
     }
 
     /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the
-    /// server between two saves.
+    /// server between two saves. The server may hold its locks, so `watcher` must not call it.
     pub fn watch(&self, watcher: impl Fn(&Persister) + Send + Sync + 'static) {
         self.lock().watcher = Some(SaveCallback(Arc::new(watcher)));
     }

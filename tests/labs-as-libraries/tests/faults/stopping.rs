@@ -130,17 +130,3 @@ fn killed_servers_acknowledge_and_save_nothing() {
         assert_eq!([first, second].map(|me| cluster.disks[me].saves()), saves);
     });
 }
-
-/// Raft saves with its lock held, so this would deadlock if `kill` always waited for that lock.
-#[test]
-fn a_server_can_be_killed_during_its_own_save() {
-    run(async {
-        let cluster = Cluster::<Kv>::start(1, None);
-        let leader = cluster.leader().await;
-        let (server, saves) = (cluster.servers[leader].clone(), cluster.disks[leader].saves());
-        cluster.disks[leader].watch(move |_| server.kill());
-        cluster.clerk().put("k", "v").await;
-        assert!(!cluster.servers[leader].raft().get_state().1);
-        assert_eq!(cluster.disks[leader].saves(), saves + 1);
-    });
-}
