@@ -10,7 +10,7 @@ use crate::{
 /// A state machine together with its storage.
 pub(crate) struct Replica<S> {
     pub(crate) machine: S,
-    pub(crate) persister: Persister,
+    persister: Persister,
     raft_state_bytes_max: Option<usize>,
     /// The size of the commands that were applied since the last snapshot. The next snapshot would
     /// let Raft discard this many bytes of its log.

@@ -5,7 +5,6 @@ use raft::{Persister, Raft, RaftEnd, ServerId};
 
 use crate::{
     machine::StateMachine,
-    replica::Replica,
     rsm::Rsm,
     service::create_rpc_service,
     session::ExactlyOnce,
@@ -36,13 +35,10 @@ impl<S: StateMachine + Default> Server<S> {
         persister: Persister,
         raft_state_bytes_max: Option<usize>,
     ) -> Server<S> {
-        let replica = Replica::from_stored_snapshot(
-            ExactlyOnce::new(S::default()),
-            persister,
-            raft_state_bytes_max,
-            write_snapshot_with_trial,
-        );
-        Server { rsm: Rsm::from_replica(peers, me, replica) }
+        let (machine, write) = (ExactlyOnce::new(S::default()), write_snapshot_with_trial);
+        let rsm =
+            Rsm::with_snapshot_writer(peers, me, persister, raft_state_bytes_max, machine, write);
+        Server { rsm }
     }
 }
 
@@ -55,13 +51,10 @@ impl<S: StateMachine> Server<S> {
         raft_state_bytes_max: Option<usize>,
         machine: S,
     ) -> Server<S> {
-        let replica = Replica::from_stored_snapshot(
-            ExactlyOnce::new(machine),
-            persister,
-            raft_state_bytes_max,
-            write_snapshot,
-        );
-        Server { rsm: Rsm::from_replica(peers, me, replica) }
+        let (machine, write) = (ExactlyOnce::new(machine), write_snapshot);
+        let rsm =
+            Rsm::with_snapshot_writer(peers, me, persister, raft_state_bytes_max, machine, write);
+        Server { rsm }
     }
 
     /// Returns the replicated state machine.
