@@ -22,6 +22,19 @@ pub enum Error {
     /// The folder to be updated is not a handout.
     #[error("{} is not a handout that can be updated, because {} is missing or does not record its kind; make a new handout, and copy your sources into it", .0.display(), crate::ORIGINAL_FILES_ARCHIVE)]
     NotAHandout(PathBuf),
+    /// A started lab uses something that its libraries no longer have.
+    #[error(
+        "{} contains `{code}`, which would not compile after an update, so nothing was changed; \
+         a guided lab that was started before release 8f9fa17e works only with its own libraries, \
+         so keep this handout as it is, or make a new one and copy your functions into it",
+        file.display()
+    )]
+    LabTooOld {
+        /// The source file.
+        file: PathBuf,
+        /// The code in that file that no longer compiles.
+        code: &'static str,
+    },
     /// An option for one lab was given for a whole course.
     #[error(
         "every lab of a whole course is blank, so a part, a kvraft or the guided style cannot be chosen"

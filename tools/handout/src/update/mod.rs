@@ -39,7 +39,8 @@ const SCRATCH_FOLDER: &str = "target/update";
 /// Updates the handout in `dir`, whose scope is `scope`. Returns a description of the changes.
 ///
 /// # Errors
-/// Fails if a file cannot be read or written. If a manifest is invalid, nothing is changed.
+/// Fails if a file cannot be read or written. If a manifest is invalid, or a started lab is too old,
+/// nothing is changed.
 pub fn update(
     scope: &HandoutScope,
     rules: Option<&PublicGradingRules>,
@@ -49,6 +50,7 @@ pub fn update(
     let scratch = dir.join(SCRATCH_FOLDER);
     let _lock = lock_and_clear(&scratch).map_err(at(&scratch))?;
     let started = StartedHandout::read(dir, &handout.files)?;
+    started.check_labs_are_supported(&handout.files)?;
     let notes = plan::adapt_new_files(&mut handout.files, &started, scope);
     // Write the new handout once, because only cargo can make its exact lock file.
     handout.write(&scratch)?;

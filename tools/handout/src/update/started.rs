@@ -10,6 +10,13 @@ use crate::{
     workspace::read_all,
 };
 
+/// Provided code of the guided labs before release 8f9fa17e that no longer compiles, with its file.
+/// The archive cannot show a lab's age, because each update replaces it.
+const UNSUPPORTED_CODE: [(Lab, &str, &str); 2] = [
+    (Lab::MAPREDUCE, "src/real_jobs/contents.rs", "plain_text::decode_part"),
+    (Lab::SHARDKV, "src/machine.rs", "fn call(command: &Command) -> Option<(ClientId, Serial)>"),
+];
+
 /// The files of a handout as they were handed out, and as they are now.
 pub(super) struct StartedHandout {
     pub(super) original: Files,
@@ -39,6 +46,19 @@ impl StartedHandout {
     pub(super) fn has_worked_in(&self, folder: &Path, new: &Files) -> bool {
         let sources = folder.join("src");
         self.local.keys().any(|path| path.starts_with(&sources) && self.has_changed(path, new))
+    }
+
+    /// Fails if a lab that an update would keep is too old to compile with today's libraries.
+    pub(super) fn check_labs_are_supported(&self, new: &Files) -> Result<(), Error> {
+        for (lab, file, code) in UNSUPPORTED_CODE {
+            let folder = Path::new(lab.folder());
+            let file = folder.join(file);
+            let source = self.local.get(&file).map(|bytes| String::from_utf8_lossy(bytes));
+            if source.is_some_and(|text| text.contains(code)) && self.has_worked_in(folder, new) {
+                return Err(Error::LabTooOld { file, code });
+            }
+        }
+        Ok(())
     }
 }
 

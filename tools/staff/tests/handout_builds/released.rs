@@ -16,7 +16,7 @@ use xtask::copy::{Replacement, WorkspaceCopy};
 use crate::workspace::Workspace;
 
 /// The commit of the last release.
-const LAST_RELEASE: &str = "4f94beab";
+const LAST_RELEASE: &str = "8f9fa17e";
 
 /// The example programs that the release's pages show or link to.
 const EXAMPLES: [&str; 5] = [
@@ -29,11 +29,6 @@ const EXAMPLES: [&str; 5] = [
 
 /// The release's empty implementations, from which its blank handouts were made.
 const BLANK_FOLDER: &str = "tools/handout/blank-solutions";
-
-/// The file that the changelog tells the author of a guided Lab 1 to replace with ours.
-const REPLACED_FILE: &str = "mapreduce/src/real_jobs/contents.rs";
-/// Our version of that file.
-const REPLACEMENT: &str = "real/mapreduce-jobs/src/contents.rs";
 
 /// Type-checks the release's solutions, examples and example tests with today's crates.
 pub(super) fn check_last_release(workspace: &Workspace) {
@@ -74,15 +69,10 @@ fn check_solutions(workspace: &Workspace, release: &Path, labs: &[Lab], style: H
     let submission = tempfile::tempdir().expect("a temporary folder can be made");
     let mut mirror = xtask::files::FolderSynchronizer::new(submission.path());
     for &lab in labs {
-        for (path, mut bytes) in solution_files(release, lab, style) {
-            let path = Path::new(lab.folder()).join(path);
-            if path == Path::new(REPLACED_FILE) {
-                bytes = fs::read(workspace.reference.join(REPLACEMENT)).expect("we have this file");
-            }
-            if path == Path::new("shardkv/src/machine.rs") && style == HandoutStyle::Guided {
-                bytes = without_methods_for_real_servers(&output_to_string(&bytes)).into();
-            }
-            mirror.write(&path, &bytes).expect("a file can be written");
+        for (path, bytes) in solution_files(release, lab, style) {
+            mirror
+                .write(&Path::new(lab.folder()).join(path), &bytes)
+                .expect("a file can be written");
         }
     }
     let prepared = grading::prepare(submission.path(), &workspace.reference);
@@ -102,13 +92,6 @@ fn check_solutions(workspace: &Workspace, release: &Path, labs: &[Lab], style: H
     assert_compiles(workspace, &name, &arguments);
 }
 
-/// Performs the changelog's step for a guided Lab 4B, which deletes the last methods of a file.
-fn without_methods_for_real_servers(source: &str) -> String {
-    let (kept, _) =
-        source.split_once("    /// Returns a copy of the state").expect("it has `copy`");
-    format!("{kept}}}\n")
-}
-
 /// Returns the sources that a student of the release would submit, relative to the lab's folder.
 fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
     let mut files = read_files_recursively(&match style {
@@ -123,11 +106,6 @@ fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
     let is_provided =
         |path: &Path| lab.course_table_entry().provided.iter().any(|it| path.starts_with(it));
     files.retain(|path, _| path.starts_with("src") && !is_provided(path));
-    // The release's handouts had no real servers. Their other code is behind features that are off.
-    let has_programs = !lab.course_table_entry().programs.is_empty();
-    files.retain(|path, _| {
-        !path.starts_with("src/real_server") && (has_programs || !path.starts_with("src/bin"))
-    });
     files
 }
 

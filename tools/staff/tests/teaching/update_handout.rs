@@ -87,6 +87,25 @@ fn a_handout_without_its_original_files_is_refused_and_left_unchanged() {
 }
 
 #[test]
+fn a_lab_that_would_no_longer_compile_is_refused_once_it_is_started() {
+    let scope = HandoutScope::guided(Lab::SHARDKV, None).expect("Lab 4B has a guided handout");
+    let script = "echo '// old' > labrpc/src/lib.rs
+        echo 'fn call(command: &Command) -> Option<(ClientId, Serial)>' >> shardkv/src/machine.rs";
+    let folder = earlier_handout(scope, script);
+    let folder = folder.path();
+    let checksums = || shell(folder, "git ls-files --others --exclude=target | xargs cksum");
+    shell(folder, "echo '// mine' > shardkv/src/mine.rs");
+    let before = checksums();
+    let refusal = run_lab_expecting_refusal(2, &arguments(folder));
+    assert_contains_all(&refusal, &["shardkv/src/machine.rs", "nothing was changed"]);
+    assert_eq!(checksums(), before);
+
+    // An update replaces a lab that is not started.
+    shell(folder, "rm shardkv/src/mine.rs");
+    run_lab_expecting_code(0, &arguments(folder));
+}
+
+#[test]
 fn a_started_guided_handout_keeps_its_part_and_loses_renamed_pages() {
     let scope = HandoutScope::guided(Lab::RAFT, Some("2B")).expect("Lab 2 has that part");
     let script = "mv docs/src/raft-log.md docs/src/lab-2b.md; echo Outdated > HANDOUT.md";
