@@ -58,12 +58,6 @@ async fn a_killed_leader_is_no_longer_the_leader() {
     );
 }
 
-#[tokio::test(start_paused = true)]
-#[should_panic = "raft_durable::DurableRaft::open"]
-async fn make_refuses_storage_with_a_limit() {
-    start_server(&Network::new(1, Latency::None), 1, &Persister::new().limited(1000));
-}
-
 /// A new process has a persister that has counted no saves yet, but the server must still restore
 /// the state that an earlier process saved.
 #[tokio::test(start_paused = true)]

@@ -19,6 +19,11 @@ use tokio::sync::watch;
 pub use controller::Controller;
 use controller::ShardCtrlerServer;
 
+/// Gives every server of this program a simulated disk.
+pub fn use_simulated_disks() {
+    cluster_core::use_disks(|| raft_disk::Storage::simulated().replaceable().into());
+}
+
 /// Like [`cluster::link_server`], for a server that runs on a [`DurableRaft`].
 pub fn link_server<S: Send + Sync + 'static>(
     server: S,

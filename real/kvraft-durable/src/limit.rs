@@ -15,7 +15,8 @@ use std::{
 
 use kvraft::{NotLeader, rsm::StartedCommand};
 use labgob::ENCODED_BYTES_MAX;
-use raft::{Index, Persister, Term};
+use raft::{Index, Term};
+use raft_disk::Storage;
 use raft_durable::DurableRaft;
 
 use crate::{DurableMachine, DurableRsm};
@@ -40,7 +41,7 @@ pub enum Growth {
 
 /// Decides which commands one server admits to its log.
 pub(crate) struct StoreLimit {
-    persister: Persister,
+    persister: Storage,
     /// Lock this before Raft and the storage, and never before the state machine.
     usage: Mutex<UnreportedUsage>,
 }
@@ -103,7 +104,7 @@ impl<S: DurableMachine> DurableRsm<S> {
 }
 
 impl StoreLimit {
-    pub(crate) fn new(persister: Persister) -> Self {
+    pub(crate) fn new(persister: Storage) -> Self {
         StoreLimit { persister, usage: Mutex::default() }
     }
 

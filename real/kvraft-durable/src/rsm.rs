@@ -23,7 +23,8 @@ use kvraft::{
     type_checks::{WriteSnapshot, restore_or_panic},
 };
 use labgob::{DecodeError, Decoder, Tag};
-use raft::{ApplyMsg, ApplyReceiver, Index, Persister, RaftEnd, ServerId, apply_channel};
+use raft::{ApplyMsg, ApplyReceiver, Index, RaftEnd, ServerId, apply_channel};
+use raft_disk::Storage;
 use raft_durable::DurableRaft;
 use redis_front_end::block_if_large;
 use tokio::{
@@ -76,7 +77,7 @@ impl<S: DurableMachine> DurableRsm<S> {
     pub fn on_storage(
         peers: Vec<RaftEnd>,
         me: ServerId,
-        persister: Persister,
+        persister: impl Into<Storage>,
         log_bytes_max: Option<usize>,
         machine: S,
     ) -> Self {
@@ -87,11 +88,12 @@ impl<S: DurableMachine> DurableRsm<S> {
     pub(crate) fn with_snapshot_writer(
         peers: Vec<RaftEnd>,
         me: ServerId,
-        persister: Persister,
+        persister: impl Into<Storage>,
         log_bytes_max: Option<usize>,
         mut machine: S,
         write: WriteSnapshot<S>,
     ) -> Self {
+        let persister = persister.into();
         let stored_types = StoredTypes::open(&persister, &mut machine).map(Arc::new);
         let machine = Measured { machine, persister: persister.clone() };
         machine.report_size();
@@ -305,7 +307,7 @@ struct Snapshots<S> {
 
 impl<S: DurableMachine> Snapshots<S> {
     /// Returns whether a snapshot is due, and if so, begins to count for the next one.
-    fn take_if_due(&mut self, persister: &Persister) -> bool {
+    fn take_if_due(&mut self, persister: &Storage) -> bool {
         let Some(log_bytes_max) = self.log_bytes_max else { return false };
         let log_bytes = (log_bytes_max as f64 * self.threshold) as usize;
         let is_due = self.saving.is_none()
@@ -354,7 +356,7 @@ impl<S: DurableMachine> Snapshots<S> {
 /// A state machine that reports its size to a storage with a size limit.
 struct Measured<S> {
     machine: S,
-    persister: Persister,
+    persister: Storage,
 }
 
 impl<S: DurableMachine> Measured<S> {

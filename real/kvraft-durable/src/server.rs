@@ -9,7 +9,8 @@ use kvraft::{
     type_checks::{write_snapshot, write_snapshot_with_trial},
 };
 use labrpc::Service;
-use raft::{Persister, RaftEnd, ServerId};
+use raft::{RaftEnd, ServerId};
+use raft_disk::Storage;
 use raft_durable::{DurableRaft, OpenError, RunningServer, ServerConfig};
 
 use crate::{DurableMachine, DurableRsm};
@@ -56,7 +57,7 @@ impl<S: DurableMachine + Default> DurableServer<S> {
     pub fn on_storage(
         peers: Vec<RaftEnd>,
         me: ServerId,
-        persister: Persister,
+        persister: impl Into<Storage>,
         log_bytes_max: Option<usize>,
     ) -> Self {
         let (machine, write) = (ExactlyOnce::new(S::default()), write_snapshot_with_trial);
@@ -71,7 +72,7 @@ impl<S: DurableMachine> DurableServer<S> {
     pub fn on_storage_with(
         peers: Vec<RaftEnd>,
         me: ServerId,
-        persister: Persister,
+        persister: impl Into<Storage>,
         log_bytes_max: Option<usize>,
         machine: S,
     ) -> Self {

@@ -17,7 +17,8 @@ use labgob::{
     DecodeError, Decoder, Tag, VariantDigest, check_layout_change,
     watch::{SeenTypes, TagMode, watch},
 };
-use raft::{Persister, log::Entry};
+use raft::log::Entry;
+use raft_disk::Storage;
 
 use crate::DurableMachine;
 
@@ -29,7 +30,7 @@ const KEEP_OLD_TYPE_ADVICE: &str =
 
 /// The record of the types in a server's directory.
 pub(crate) struct StoredTypes {
-    persister: Persister,
+    persister: Storage,
     /// The tags in the snapshots that this process has restored on trial, or `None` before the
     /// first trial. The lock also guards the record of the snapshots' layouts.
     tried_tags: Mutex<Option<BTreeSet<u32>>>,
@@ -41,7 +42,7 @@ impl StoredTypes {
     ///
     /// # Panics
     /// Panics if the service cannot read its data, or could misread it.
-    pub(crate) fn open<S: DurableMachine>(persister: &Persister, machine: &mut S) -> Option<Self> {
+    pub(crate) fn open<S: DurableMachine>(persister: &Storage, machine: &mut S) -> Option<Self> {
         let snapshot = persister.read_snapshot();
         if S::HAS_FROZEN_FORMAT || persister.layout_directory().is_none() {
             if !snapshot.is_empty() {

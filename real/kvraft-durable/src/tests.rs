@@ -14,7 +14,8 @@ use kvraft::{
 };
 use labgob::{DecodeError, Decoder, ENCODED_BYTES_MAX};
 use labrpc::{Latency, Network};
-use raft::{Index, Persister, install_snapshot::InstallSnapshotArgs};
+use raft::{Index, install_snapshot::InstallSnapshotArgs};
+use raft_disk::Storage;
 use redis_front_end::limits::LARGE_DATA_THRESHOLD_BYTES;
 use tempfile::TempDir;
 use tokio::{runtime::Builder, time::timeout};
@@ -77,7 +78,7 @@ fn commands_are_answered_while_a_snapshot_is_made() {
     let (allow, allowed) = mpsc::channel();
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
     runtime.block_on(async {
-        let persister = Persister::open(folder.path(), "me").expect("a new folder");
+        let persister = Storage::open(folder.path(), "me").expect("a new folder");
         let server = start_leader_with_log_limit(&persister, Some(1000), machine).await;
         let submit = || async {
             let answer = timeout(Duration::from_secs(20), server.submit("x".repeat(100))).await;
@@ -116,7 +117,7 @@ fn entries_applied_during_a_snapshot_trigger_another_snapshot() {
     let (allow, allowed) = mpsc::channel();
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
     runtime.block_on(async {
-        let persister = Persister::open(folder.path(), "me").expect("a new folder");
+        let persister = Storage::open(folder.path(), "me").expect("a new folder");
         let server = start_leader_with_log_limit(&persister, Some(1000), machine).await;
         for count in 1..=100 {
             assert_eq!(server.submit("x".repeat(100)).await, Ok(count));
@@ -143,7 +144,7 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
     let folder = tempfile::tempdir().expect("a folder");
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
     runtime.block_on(async {
-        let persister = Persister::open(folder.path(), "me").expect("a new folder").limited(10_000);
+        let persister = Storage::open(folder.path(), "me").expect("a new folder").limited(10_000);
         let server = start_leader_with_log_limit(&persister, Some(usize::MAX), machine).await;
         let saved = Arc::new(tokio::sync::Notify::new());
         let notify = saved.clone();
@@ -164,19 +165,19 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
 }
 
 /// Starts a group of one server that runs a `Counter`, and waits until that server is the leader.
-async fn start_counter_leader(persister: &Persister) -> DurableRsm<Counter> {
+async fn start_counter_leader(persister: &Storage) -> DurableRsm<Counter> {
     start_leader(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) })
         .await
 }
 
 /// Like `start_leader_with_log_limit`, but without a limit on the log's size.
-async fn start_leader<S: DurableMachine>(persister: &Persister, machine: S) -> DurableRsm<S> {
+async fn start_leader<S: DurableMachine>(persister: &Storage, machine: S) -> DurableRsm<S> {
     start_leader_with_log_limit(persister, None, machine).await
 }
 
 /// Starts a group of one server, and waits until that server is the leader.
 async fn start_leader_with_log_limit<S: DurableMachine>(
-    persister: &Persister,
+    persister: &Storage,
     bytes_max: Option<usize>,
     machine: S,
 ) -> DurableRsm<S> {
@@ -191,7 +192,7 @@ async fn start_leader_with_log_limit<S: DurableMachine>(
 /// applied yet.
 #[tokio::test(start_paused = true)]
 async fn a_read_waits_until_its_index_is_applied() {
-    let server = start_counter_leader(&Persister::new()).await;
+    let server = start_counter_leader(&Storage::in_memory()).await;
     for count in 1..=2 {
         assert_eq!(server.submit("x".into()).await, Ok(count));
     }
@@ -243,7 +244,7 @@ impl DurableMachine for UncopyableCounter {}
 #[tokio::test]
 async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
     let folder = tempfile::tempdir().expect("a folder");
-    let persister = Persister::open(folder.path(), "me").expect("a new folder");
+    let persister = Storage::open(folder.path(), "me").expect("a new folder");
     let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
     let server =
         start_leader_with_log_limit(&persister, Some(1000), UncopyableCounter(counter)).await;
@@ -261,7 +262,7 @@ async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
 #[tokio::test]
 async fn the_types_in_a_snapshot_from_the_leader_are_recorded() {
     let folder = tempfile::tempdir().expect("a folder");
-    let persister = Persister::open(folder.path(), "me").expect("a new folder");
+    let persister = Storage::open(folder.path(), "me").expect("a new folder");
     let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
     let server = start_leader(&persister, counter).await;
     server.install_snapshot_from_leader(&labgob::encode(&7_u64).expect("it can be encoded"));
@@ -270,8 +271,8 @@ async fn the_types_in_a_snapshot_from_the_leader_are_recorded() {
 }
 
 /// Starts a server on disk, with one append that has been started but not applied.
-async fn server_with_pending_append(folder: &TempDir) -> (Persister, DurableRsm<ExactlyOnce<Kv>>) {
-    let persister = Persister::open(folder.path(), "me").expect("a new folder");
+async fn server_with_pending_append(folder: &TempDir) -> (Storage, DurableRsm<ExactlyOnce<Kv>>) {
+    let persister = Storage::open(folder.path(), "me").expect("a new folder");
     let server = start_leader(&persister, ExactlyOnce::new(Kv::default())).await;
     assert!(poll!(pin!(server.submit(append_request()))).is_pending());
     (persister, server)
@@ -298,7 +299,7 @@ async fn a_retry_waits_for_the_log_entry_of_the_first_attempt() {
 #[tokio::test]
 async fn a_retry_of_an_applied_large_command_adds_no_second_log_entry() {
     let folder = tempfile::tempdir().expect("a folder");
-    let persister = Persister::open(folder.path(), "me").expect("a new folder");
+    let persister = Storage::open(folder.path(), "me").expect("a new folder");
     let server = start_leader(&persister, ExactlyOnce::new(Kv::default())).await;
     let command = Command::Put { key: "k".into(), value: "v".repeat(LARGE_DATA_THRESHOLD_BYTES) };
     let request = Request { command, ..append_request() };
@@ -349,7 +350,7 @@ async fn a_retry_is_recognised_while_an_older_call_is_pending() {
 /// After it has installed a snapshot, a server must immediately know how full the store is.
 #[tokio::test(start_paused = true)]
 async fn an_installed_snapshot_counts_towards_the_size_limit() {
-    let persister = Persister::new().limited(100);
+    let persister = Storage::in_memory().limited(100);
     let server = start_leader(&persister, ExactlyOnce::new(Kv::default())).await;
     let (mut other, mut snapshot) = (ExactlyOnce::new(Kv::default()), Vec::new());
     other.apply(Request {
@@ -405,7 +406,7 @@ impl DurableMachine for AppliedIndexRecorder {
 #[tokio::test(start_paused = true)]
 async fn the_applied_index_is_published_after_the_entry_is_applied() {
     let witness = AppliedIndexRecorder::default();
-    let server = start_leader(&Persister::new(), witness.clone()).await;
+    let server = start_leader(&Storage::in_memory(), witness.clone()).await;
     witness.applied.set(server.shared.applied_index.subscribe()).expect("it is set only once");
     for _ in 0..2 {
         server.submit(()).await.expect("the server is the leader");
@@ -483,7 +484,7 @@ async fn a_store_that_exceeds_a_snapshot_accepts_only_deletions_and_recovers() {
     let (limit, half) = (ENCODED_BYTES_MAX - (64 << 20), ENCODED_BYTES_MAX / 2);
     for (data, sessions) in [(ENCODED_BYTES_MAX + 10_000, 0), (half + 10_000, half)] {
         let folder = tempfile::tempdir().expect("a folder");
-        let persister = Persister::open(folder.path(), "me").expect("a new folder").limited(limit);
+        let persister = Storage::open(folder.path(), "me").expect("a new folder").limited(limit);
         let server =
             start_leader_with_log_limit(&persister, Some(1000), Sizes { data, sessions }).await;
         for deleted in 1..=100 {

@@ -10,7 +10,7 @@ use std::{
 };
 
 use super::{
-    Persister,
+    Storage,
     files::{File, Folder, RealFolder},
     open::{lock_directory, restore_from_folder},
 };
@@ -123,12 +123,12 @@ impl File for GatedFile {
 }
 
 /// Opens storage in an empty directory, behind a gate that is open at first.
-pub fn open_gated_storage(folder: &Path) -> (Persister, GateGuard) {
+pub fn open_gated_storage(folder: &Path) -> (Storage, GateGuard) {
     let gate = Arc::new(SyncGate::default());
     gate.set_open(true);
     let disk = Box::new(GatedFolder(RealFolder::new(folder), gate.clone()));
     let (mut disk, stored, writer) =
         restore_from_folder(disk, "server 0").expect("the directory is empty");
     disk.start(writer, Some(lock_directory(folder).expect("the directory is not in use")));
-    (Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }, GateGuard(gate))
+    (Storage::assemble(stored, Some(disk)), GateGuard(gate))
 }

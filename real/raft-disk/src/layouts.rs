@@ -3,18 +3,18 @@
 use std::{fs, io, path::Path};
 
 use super::{
+    Storage,
     files::{self, RealFolder},
     open::Reason,
 };
-use crate::persister::Persister;
 
-impl Persister {
+impl Storage {
     /// Returns the directory in which layouts are recorded, if the storage has a directory.
     pub fn layout_directory(&self) -> Option<&Path> {
-        self.disk.as_ref()?.directory.as_deref()
+        self.disk()?.directory.as_deref()
     }
 
-    /// Returns the text that [`Persister::record_layout`] has recorded for `subject`, if any.
+    /// Returns the text that [`Storage::record_layout`] has recorded for `subject`, if any.
     ///
     /// # Errors
     /// Returns the error of the disk, with the name of the file.

@@ -1,7 +1,9 @@
 //! Storage in a directory, for real servers: a checksummed log of changes, and a snapshot file.
+//! Start reading at [`Storage`].
 //!
 //! | module | purpose |
 //! | --- | --- |
+//! | `storage`, `limit` | add the disk and a size limit to the labs' `Persister` |
 //! | `open` | locks the directory, checks its files, and restores the state |
 //! | `writer` | the thread that writes, which makes many saves durable with one sync |
 //! | `journal` | manages the files, and starts a new log when the old one is too long |
@@ -14,28 +16,31 @@
 //! | `forgetful`, `simulated` | test disks that lose unsynced writes in a power failure |
 //! | `gated` | a test disk whose syncs block |
 
+#![warn(clippy::disallowed_methods)]
+
 mod files;
 #[cfg(any(feature = "faults", test))]
 mod forgetful;
 mod frame;
 #[cfg(any(feature = "faults", test))]
-#[cfg_attr(not(feature = "faults"), expect(unreachable_pub, reason = "only unit tests use it"))]
 pub mod gated;
 mod journal;
 mod layouts;
+mod limit;
 mod note;
 mod open;
 mod origin;
 #[cfg(feature = "faults")]
 mod simulated;
 mod sliced;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod writer;
 
-use crate::persister::{Change, Persister, RaftState, StoredData};
+use raft_storage::persister::{Change, Persister, RaftState};
 
 pub use frame::FORMAT;
-pub(crate) use note::NoteAndRecoverySettings;
 pub use open::{OpenError, Reason};
-pub(crate) use writer::DiskWriterHandle;
+pub use storage::Storage;
+use storage::StoredData;

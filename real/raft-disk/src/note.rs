@@ -7,7 +7,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use super::{
-    Persister,
+    Storage,
     files::{Folder, RealFolder},
     journal,
 };
@@ -17,7 +17,7 @@ use super::{
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NoteAndRecoverySettings {
     pub(super) bytes: Bytes,
-    is_replaceable: bool,
+    pub(super) is_replaceable: bool,
     accepts_loss: bool,
     awaits_init: bool,
     /// Whether the files are copies, and no note has been saved since they were opened.
@@ -26,7 +26,7 @@ pub(crate) struct NoteAndRecoverySettings {
     pub(super) may_have_forgotten: bool,
 }
 
-impl Persister {
+impl Storage {
     /// Declares that the disk may be replaced by an empty one or by an older copy. The server then
     /// asks the others in its group before it takes part, so all of them must be a
     /// `raft_durable::DurableRaft`.
@@ -44,7 +44,7 @@ impl Persister {
         self
     }
 
-    /// Keeps a [replaceable](Persister::replaceable) server from founding a new group until
+    /// Keeps a [replaceable](Storage::replaceable) server from founding a new group until
     /// `DurableRaft::allow_founding` is called.
     #[must_use]
     pub fn awaiting_init(self) -> Self {
@@ -53,8 +53,8 @@ impl Persister {
     }
 
     /// Declares that the directory was put back to an earlier state in a way that
-    /// [`Persister::is_copy`] cannot notice, such as a snapshot of its volume. A
-    /// [replaceable](Persister::replaceable) server then waits for all other servers before it
+    /// [`Storage::is_copy`] cannot notice, such as a snapshot of its volume. A
+    /// [replaceable](Storage::replaceable) server then waits for all other servers before it
     /// votes.
     #[must_use]
     pub fn restored(self) -> Self {
@@ -64,14 +64,14 @@ impl Persister {
 
     /// Prepares for a clean exit by recording the length of the log, so that the next start notices
     /// if any of it is missing. Then releases the directory, so that it can be opened again. From
-    /// now on [`Persister::flushed`] and [`Persister::save`] never return, so the server
+    /// now on [`Storage::flushed`] and [`save`](crate::Persister::save) never return, so the server
     /// acknowledges nothing more. Never returns if the disk has failed.
     ///
     /// # Cancel safety
     /// If the future is dropped, the storage may already have stopped acknowledging. An exit is
     /// then like a crash.
     pub async fn close(&self) {
-        let Some(disk) = &self.disk else { return };
+        let Some(disk) = self.disk() else { return };
         disk.flush_and_stop_acknowledging().await;
         // Hold the lock, so that this write cannot overwrite a newer note.
         let written = {
@@ -101,17 +101,17 @@ impl Persister {
         self.lock().note.is_copy
     }
 
-    /// Returns whether [`Persister::awaiting_init`] was called.
+    /// Returns whether [`Storage::awaiting_init`] was called.
     pub fn awaits_init(&self) -> bool {
         self.lock().note.awaits_init
     }
 
-    /// Returns whether [`Persister::accepting_loss`] was called.
+    /// Returns whether [`Storage::accepting_loss`] was called.
     pub fn accepts_loss(&self) -> bool {
         self.lock().note.accepts_loss
     }
 
-    /// Returns whether [`Persister::replaceable`] was called.
+    /// Returns whether [`Storage::replaceable`] was called.
     pub fn is_replaceable(&self) -> bool {
         self.lock().note.is_replaceable
     }
@@ -124,7 +124,7 @@ impl Persister {
     }
 
     /// Replaces the note (a small value that is stored beside the log) immediately, and returns a
-    /// future that completes when it is durable. As with `Persister::flushed`, the future never
+    /// future that completes when it is durable. As with `Storage::flushed`, the future never
     /// completes if the disk has failed.
     ///
     /// # Cancel safety
@@ -132,7 +132,7 @@ impl Persister {
     pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
         let mut stored = self.lock();
         (stored.note.bytes, stored.note.is_copy) = (note.clone(), false);
-        wait_until_note_is_durable(self.disk.as_ref().map(|disk| disk.queue_note(note)))
+        wait_until_note_is_durable(self.disk().map(|disk| disk.queue_note(note)))
     }
 }
 

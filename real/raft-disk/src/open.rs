@@ -4,15 +4,17 @@ use std::{
     fs, io,
     os::unix::fs::{DirBuilderExt, PermissionsExt},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex},
 };
+
+use bytes::Bytes;
 
 #[cfg(feature = "faults")]
 use super::forgetful;
 use super::{
-    Change, Persister, StoredData,
+    Change, Persister, Storage, StoredData,
     files::{Folder, PRIVATE_FILE_MODE, RealFolder},
     journal::{self, Journal, RecoveredData},
+    storage::Settings,
     writer::{DiskWriterHandle, Writer},
 };
 
@@ -45,7 +47,7 @@ pub enum Reason {
     Foreign {
         /// The owner that is recorded in the directory.
         owner: String,
-        /// The owner that was passed to [`Persister::open`].
+        /// The owner that was passed to [`Storage::open`].
         expected: String,
     },
     /// A file was changed in a way that a crash cannot explain. Skipping the damaged part is not
@@ -97,7 +99,7 @@ impl Reason {
     }
 }
 
-impl Persister {
+impl Storage {
     /// Opens the storage in a directory, which is created if necessary. `owner` identifies the
     /// server, for example "server 2 of cluster 7f3a". A directory with another owner is refused.
     /// Only the user of this process can read the stored data.
@@ -105,12 +107,12 @@ impl Persister {
     /// After a crash, the storage contains every save that was durable, and possibly some of the
     /// saves that came next, in order and without gaps.
     ///
-    /// After a disk error, nothing more is written and saves never return. [`Persister::failure`]
+    /// After a disk error, nothing more is written and saves never return. [`Storage::failure`]
     /// reports the error.
     ///
     /// # Errors
     /// Returns an error, without changing the data, if the directory cannot be used.
-    pub fn open(folder: impl AsRef<Path>, owner: &str) -> Result<Persister, OpenError> {
+    pub fn open(folder: impl AsRef<Path>, owner: &str) -> Result<Storage, OpenError> {
         let path = folder.as_ref();
         let fail = |reason| OpenError { folder: path.to_owned(), reason };
         let lock = lock_directory(path).map_err(fail)?;
@@ -121,7 +123,7 @@ impl Persister {
         }
         disk.directory = Some(path.to_owned());
         disk.start(writer, Some(lock));
-        Ok(Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None })
+        Ok(Storage::assemble(stored, Some(disk)))
     }
 
     /// Returns whether a server has the storage in this directory open.
@@ -158,32 +160,34 @@ fn open_file_system_folder(path: &Path) -> Box<dyn Folder> {
 pub(super) fn restore_from_folder(
     folder: Box<dyn Folder>,
     owner: &str,
-) -> Result<(DiskWriterHandle, Arc<Mutex<StoredData>>, Writer), Reason> {
+) -> Result<(DiskWriterHandle, StoredData, Writer), Reason> {
     let mut recovered = journal::read_data_directory(&*folder, owner)?;
     let stored = replay_changes(&mut recovered);
-    let journal = Journal::start_from_recovered_data(folder, recovered, &stored.state)
-        .map_err(|source| Reason::io("start a new log", source))?;
-    let stored = Arc::new(Mutex::new(stored));
-    let (disk, writer) = DiskWriterHandle::new(journal, stored.clone());
+    let journal =
+        Journal::start_from_recovered_data(folder, recovered, &stored.memory.raft_state())
+            .map_err(|source| Reason::io("start a new log", source))?;
+    let (disk, writer) = DiskWriterHandle::new(journal, stored.memory.clone());
     Ok((disk, stored, writer))
 }
 
 /// Replays the changes that were read from the log.
 fn replay_changes(recovered: &mut RecoveredData) -> StoredData {
-    let mut stored =
-        StoredData { snapshot: std::mem::take(&mut recovered.snapshot), ..StoredData::default() };
-    stored.note.bytes = recovered.note.clone();
-    stored.note.may_have_forgotten = recovered.is_shortened;
-    stored.note.is_copy = recovered.is_copy;
+    let snapshot = std::mem::take(&mut recovered.snapshot);
+    let memory = Persister::holding(Bytes::new(), 0, Vec::new(), snapshot);
     for change in recovered.changes.drain(..) {
-        stored.apply(&Change { snapshot: None, ..change });
+        memory.save(Change { snapshot: None, ..change });
     }
+    memory.set_saves(0);
+    let mut settings = Settings::default();
+    settings.note.bytes = recovered.note.clone();
+    settings.note.may_have_forgotten = recovered.is_shortened;
+    settings.note.is_copy = recovered.is_copy;
     if recovered.is_shortened {
         tracing::warn!(target: "raft", "the log file is shorter than its last recorded length, so it has lost durable changes");
     } else if recovered.torn > 0 {
         tracing::info!(target: "raft", bytes = recovered.torn, "ignoring an incomplete write at the end of the log");
     }
-    stored
+    StoredData { memory, settings }
 }
 
 /// Creates a directory with the permissions `mode`, and its missing ancestors. Syncs the parent of

@@ -1,7 +1,7 @@
 //! An in-memory disk that runs on the test's clock. It lets the simulator run the real servers'
 //! storage code, so that the same seed gives the same run.
 //!
-//! [`Persister::simulated`] starts with an empty disk. Copying that persister simulates a power
+//! [`Storage::simulated`] starts with an empty disk. Copying that persister simulates a power
 //! failure, in which unsynced changes may be lost completely or partly, in any order.
 
 use std::{
@@ -14,9 +14,10 @@ use std::{
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use super::{
-    Persister,
+    Storage,
     files::{File, Folder},
     open::restore_from_folder,
+    storage::Settings,
     writer::{Writer, report_snapshot},
 };
 
@@ -254,28 +255,28 @@ impl File for SimulatedFile {
     }
 }
 
-impl Persister {
+impl Storage {
     /// Creates storage on an empty simulated disk. Saves take time on tokio's clock, and
-    /// [`Persister::copy`] simulates a power failure. Must be called within a tokio runtime.
-    pub fn simulated() -> Persister {
+    /// [`Storage::copy`] simulates a power failure. Must be called within a tokio runtime.
+    pub fn simulated() -> Storage {
         open_image(DiskImage::default(), rand::random())
     }
 
-    /// Returns the storage that a power failure would leave, or `None` if the disk is not
-    /// simulated.
-    pub(crate) fn after_power_failure(&self) -> Option<Persister> {
-        let (image, seed) = self.disk.as_ref()?.simulated.as_ref()?.after_power_failure();
-        let persister = Persister { bytes_max: self.bytes_max, ..open_image(image, seed) };
-        let persister = if self.is_replaceable() { persister.replaceable() } else { persister };
-        if persister.raft_state_size() > 0 {
-            persister.lock().saves = self.saves();
+    /// Returns the storage that a power failure would leave on `disk`.
+    pub(crate) fn after_power_failure(disk: &SimulatedDisk, before: &Settings, saves: u64) -> Self {
+        let (image, seed) = disk.after_power_failure();
+        let storage = open_image(image, seed);
+        storage.lock().bytes_max = before.bytes_max;
+        storage.lock().note.is_replaceable = before.note.is_replaceable;
+        if storage.raft_state_size() > 0 {
+            storage.set_saves(saves);
         }
-        Some(persister)
+        storage
     }
 }
 
 /// Opens storage on a simulated disk with these contents.
-fn open_image(image: DiskImage, seed: u64) -> Persister {
+fn open_image(image: DiskImage, seed: u64) -> Storage {
     let (names, files) =
         (image.names.clone(), image.files.keys().next_back().copied().unwrap_or(0));
     let rng = SmallRng::seed_from_u64(seed);
@@ -287,7 +288,7 @@ fn open_image(image: DiskImage, seed: u64) -> Persister {
     simulated.complete_pending_operations();
     disk.simulated = Some(simulated.clone());
     tokio::spawn(run_simulated_writer(writer, simulated));
-    Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
+    Storage::assemble(stored, Some(disk))
 }
 
 /// The task that replaces the writer thread of a real disk.
@@ -311,7 +312,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::persister::Change;
+    use crate::Change;
 
     /// Returns all the file names and lengths that power failures leave after these operations.
     fn possible_files_after_power_failure(done: &[Operation]) -> BTreeSet<Vec<(String, usize)>> {

@@ -12,7 +12,7 @@ use std::{
 use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 
-use super::{Change, Persister, StoredData, journal::Journal, open::DirectoryLock};
+use super::{Change, Persister, Storage, journal::Journal, open::DirectoryLock};
 
 /// How often an idle writer checks that its log still exists.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -57,7 +57,7 @@ struct QueueState {
     note: Option<Bytes>,
     note_done: Vec<oneshot::Sender<()>>,
     closed: bool,
-    /// Once this is set, no later save is reported as durable. See [`Persister::close`].
+    /// Once this is set, no later save is reported as durable. See [`Storage::close`].
     sealed: bool,
 }
 
@@ -81,7 +81,7 @@ impl WriteQueue {
     }
 }
 
-impl Persister {
+impl Storage {
     /// Runs slow work on a separate thread, so that it does not delay heartbeats. With a simulated
     /// disk there is only one thread, so the work runs on it after a simulated delay.
     ///
@@ -96,7 +96,7 @@ impl Persister {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> T {
         #[cfg(feature = "faults")]
-        if let Some(simulated) = self.disk.as_ref().and_then(|disk| disk.simulated.as_ref()) {
+        if let Some(simulated) = self.disk().and_then(|disk| disk.simulated.as_ref()) {
             tokio::time::sleep(simulated.encoding_time()).await;
             return work();
         }
@@ -106,15 +106,12 @@ impl Persister {
 }
 
 impl DiskWriterHandle {
-    pub(super) fn new(
-        journal: Journal,
-        stored: Arc<Mutex<StoredData>>,
-    ) -> (DiskWriterHandle, Writer) {
+    pub(super) fn new(journal: Journal, memory: Persister) -> (DiskWriterHandle, Writer) {
         let queue = Arc::new(WriteQueue::default());
         let (progress_to, progress) = watch::channel(Ok(0));
         let writer = Writer {
             journal,
-            stored,
+            memory,
             queue: queue.clone(),
             progress: progress_to,
             snapshot_done: None,
@@ -248,7 +245,7 @@ impl Drop for DiskWriterHandle {
     }
 }
 
-impl Persister {
+impl Storage {
     /// Waits until the disk fails, and returns the error. In-memory storage never fails.
     ///
     /// **The program must then exit.** The contents of the disk are unknown, and a retry may appear
@@ -257,7 +254,7 @@ impl Persister {
     /// # Cancel safety
     /// The future only waits, so it can be dropped at any time.
     pub async fn failure(&self) -> Arc<io::Error> {
-        if let Some(disk) = &self.disk
+        if let Some(disk) = self.disk()
             && let Ok(failed) = disk.progress.clone().wait_for(Result::is_err).await
             && let Err(error) = &*failed
         {
@@ -271,7 +268,8 @@ impl Persister {
 pub(super) struct Writer {
     /// Dropping the journal changes the log's file, so this field must come before `progress`.
     journal: Journal,
-    stored: Arc<Mutex<StoredData>>,
+    /// The saved state. This handle has no backing, so it does not keep the disk open.
+    memory: Persister,
     queue: Arc<WriteQueue>,
     progress: watch::Sender<DurableSaveCountOrError>,
     /// The channel that reports the completion of the snapshot being written, if there is one.
@@ -316,6 +314,7 @@ impl Writer {
 
     /// Waits briefly for work, writes all queued changes, and returns the number of saves written so
     /// far. Returns `None` once the queue is closed and empty.
+    #[expect(clippy::disallowed_methods, reason = "only the thread of a real disk waits here")]
     pub(super) fn write_next(&mut self) -> Option<io::Result<u64>> {
         let is_idle = |waiting: &mut QueueState| self.is_idle(waiting);
         let waited =
@@ -376,16 +375,10 @@ impl Writer {
     /// Starts a new log from the in-memory state. That state includes all queued changes, so they
     /// are removed from the queue. Holding the persister's lock keeps new ones out meanwhile.
     pub(super) fn start_new_log(&mut self, changes: &[Change]) -> io::Result<u64> {
-        let (state, snapshot, more, saves) = {
-            let stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
+        let (state, snapshot, more, saves) = self.memory.inspect(|state, snapshot| {
             let mut waiting = self.queue.lock();
-            (
-                stored.state.clone(),
-                stored.snapshot.clone(),
-                mem::take(&mut waiting.changes),
-                waiting.saves,
-            )
-        };
+            (state.clone(), snapshot.clone(), mem::take(&mut waiting.changes), waiting.saves)
+        });
         let is_new = changes.iter().chain(&more).any(|change| change.snapshot.is_some());
         self.journal.start_new_log(&state, is_new.then_some::<&Bytes>(&snapshot))?;
         Ok(saves)

@@ -5,7 +5,7 @@
 //! leader saves a new snapshot only once its followers have the entries that it replaces. It does
 //! not wait for a follower that is silent, or once the log is much larger than the snapshot.
 //!
-//! Only storage with a [size limit](raft::Persister::limited) is treated in this way, because that
+//! Only storage with a [size limit](raft_disk::Storage::limited) is treated in this way, because that
 //! limit bounds the log. A service with other storage relies on each snapshot to shorten the log.
 
 use std::{

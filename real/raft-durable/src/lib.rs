@@ -60,7 +60,8 @@ use std::{
 use bytes::Bytes;
 use labgob::layout;
 use labrpc::Server;
-use raft::{ApplySender, Index, Persister, Raft, RaftEnd, ServerId, Status, Term, state::Core};
+use raft::{ApplySender, Index, Raft, RaftEnd, ServerId, Status, Term, state::Core};
+use raft_disk::Storage;
 
 pub use self::{
     rejoin::{GroupReport, Mismatch},
@@ -78,7 +79,7 @@ pub struct DurableRaft {
 #[derive(Debug)]
 struct ServerState {
     me: ServerId,
-    persister: Persister,
+    persister: Storage,
     /// The ends for everything but transfers, which have their own connections.
     peers: Vec<RaftEnd>,
     /// The ends for transfers.
@@ -102,9 +103,10 @@ impl DurableRaft {
     pub fn on_storage(
         peers: Vec<RaftEnd>,
         me: ServerId,
-        persister: Persister,
+        persister: impl Into<Storage>,
         apply: ApplySender,
     ) -> DurableRaft {
+        let persister = persister.into();
         let transfer_peers: Vec<_> = peers.iter().cloned().map(RaftEnd::attended).collect();
         let own_ends: Vec<_> =
             transfer_peers.iter().cloned().map(RaftEnd::with_own_connections).collect();
@@ -119,7 +121,7 @@ impl DurableRaft {
             peers: own_ends,
             transfer_peers,
         });
-        let lab = Raft::with_backend(peers, me, persister, apply, state.clone());
+        let lab = Raft::with_backend(peers, me, persister.into(), apply, state.clone());
         let raft = DurableRaft { lab, state };
         raft.start_polling_peers();
         raft
@@ -140,7 +142,7 @@ impl DurableRaft {
     }
 
     /// Returns the server's storage.
-    pub fn persister(&self) -> &Persister {
+    pub fn persister(&self) -> &Storage {
         &self.state.persister
     }
 
@@ -149,7 +151,7 @@ impl DurableRaft {
         self.state.me
     }
 
-    /// Like [`Raft::start`]. Also refuses a command that exceeds the [limit](Persister::limited) of
+    /// Like [`Raft::start`]. Also refuses a command that exceeds the [limit](Storage::limited) of
     /// the storage.
     pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {
         self.lab.start(command)

@@ -238,7 +238,8 @@ mod tests {
     use std::sync::Arc;
 
     use labrpc::{Latency, Network, Server};
-    use raft::{Persister, apply_channel, log::Entry};
+    use raft::{apply_channel, log::Entry};
+    use raft_disk::Storage;
 
     use super::*;
 
@@ -324,7 +325,7 @@ mod tests {
     async fn a_request_is_not_handled_before_its_last_piece() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
-        let raft = DurableRaft::on_storage(ends.into(), 0, Persister::new(), apply_channel().0);
+        let raft = DurableRaft::on_storage(ends.into(), 0, Storage::in_memory(), apply_channel().0);
         let take = async |piece| raft.receive_piece(piece).await;
         assert!(matches!(take(entry_piece(1, 1, 0, "old", true)).await, PieceReply::All(_)));
         assert_eq!(take(entry_piece(2, 1, 0, "ne", false)).await, PieceReply::Part(2));
@@ -344,7 +345,7 @@ mod tests {
     async fn an_unneeded_request_is_answered_at_the_first_piece() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
-        let raft = DurableRaft::on_storage(ends.into(), 0, Persister::new(), apply_channel().0);
+        let raft = DurableRaft::on_storage(ends.into(), 0, Storage::in_memory(), apply_channel().0);
         let Piece { request: mut committed, .. } = entry_piece(2, 1, 0, "x", true);
         if let LargeRequest::Entry(args) = &mut committed {
             args.leader_commit = 1;
@@ -365,7 +366,7 @@ mod tests {
     async fn a_piece_without_an_entry_is_answered_like_a_heartbeat() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
-        let raft = DurableRaft::on_storage(ends.into(), 0, Persister::new(), apply_channel().0);
+        let raft = DurableRaft::on_storage(ends.into(), 0, Storage::in_memory(), apply_channel().0);
         let mut piece = entry_piece(1, 1, 0, "", false);
         if let LargeRequest::Entry(args) = &mut piece.request {
             args.entries.clear();
@@ -408,7 +409,7 @@ mod tests {
         let raft = DurableRaft::on_storage(
             ends.map(|end| end.client()).into(),
             0,
-            Persister::new(),
+            Storage::in_memory(),
             apply_channel().0,
         );
         let length = 2 * PIECE_BYTES + 5;

@@ -1,7 +1,7 @@
 //! How a real server rejoins its group when it starts. Its disk may have been replaced, restored or
 //! damaged, so it first asks the other servers for their state. [`recovery`] has the rule for
 //! rejoining and its proof, and this file adds the clock, the network and the disk. Storage that is
-//! not [replaceable](Persister::replaceable) needs none of this.
+//! not [replaceable](Storage::replaceable) needs none of this.
 
 mod directories;
 mod group;
@@ -21,13 +21,14 @@ use std::{
 
 use labrpc::{ClientEnd, End, Service};
 use raft::{
-    Persister, RaftEnd, Refusal, ServerId, Time,
+    RaftEnd, Refusal, ServerId, Time,
     append_entries::AppendEntriesReply,
     install_snapshot::InstallSnapshotReply,
     request_vote::RequestVoteReply,
     rpc::{RaftService, RaftServiceRequest, RaftServiceResponse},
     state::Core,
 };
+use raft_disk::Storage;
 use tarpc::{client::RpcError, context, server::Serve};
 use tokio::{
     sync::{Notify, watch},
@@ -114,11 +115,7 @@ pub(super) struct RejoinState {
 impl RejoinState {
     /// Creates the recovery state from the persister's note, a small file next to the log. Returns
     /// `None` if the storage never loses data.
-    pub(super) fn new(
-        persister: &Persister,
-        peers: &[RaftEnd],
-        me: ServerId,
-    ) -> Option<RejoinState> {
+    pub(super) fn new(persister: &Storage, peers: &[RaftEnd], me: ServerId) -> Option<RejoinState> {
         if !persister.is_replaceable() {
             return None;
         }
@@ -405,7 +402,7 @@ fn log_membership_change(before: Membership, now: Membership) {
 
 impl DurableRaft {
     /// Checks that the directory of server `me` and its list of peers belong together. This check
-    /// changes no file, so call it before [`Persister::open`]. Peers that do not answer within a
+    /// changes no file, so call it before [`Storage::open`]. Peers that do not answer within a
     /// second are ignored, so the running server checks again: see [`DurableRaft::mismatch`].
     ///
     /// # Errors
@@ -418,8 +415,8 @@ impl DurableRaft {
         peers: &[End],
         me: ServerId,
     ) -> Result<(), Mismatch> {
-        // A note file that cannot be read is ignored here, because `Persister::open` reports it.
-        let note = Persister::note_in(directory).and_then(|note| Note::decode(&note).ok());
+        // A note file that cannot be read is ignored here, because `Storage::open` reports it.
+        let note = Storage::note_in(directory).and_then(|note| Note::decode(&note).ok());
         let stored = note.map(|note| note.record);
         stored.map_or(Ok(()), |record| record.check_group_size(peers.len()))?;
         let stored = stored.filter(|record| record.membership != Membership::Empty);

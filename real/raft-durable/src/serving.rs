@@ -12,7 +12,8 @@ use labrpc::{
     End, Server,
     tcp::{Listener, Party},
 };
-use raft::{ApplySender, Persister, RaftEnd, ServerId};
+use raft::{ApplySender, RaftEnd, ServerId};
+use raft_disk::Storage;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -67,7 +68,7 @@ pub enum OpenError {
     },
     /// The directory is in use, damaged or another server's.
     #[error("{0}")]
-    Storage(raft::persister::OpenError),
+    Storage(raft_disk::OpenError),
 }
 
 /// The reason why a running server must exit.
@@ -128,7 +129,7 @@ impl ServerConfig {
         }
         let listener = party.listen(&address).await;
         let listener = listener.map_err(|error| OpenError::Listen { address, error })?;
-        let opened = directory.map(|directory| Persister::open(&directory, &owner));
+        let opened = directory.map(|directory| Storage::open(&directory, &owner));
         let mut persister = opened.transpose().map_err(OpenError::Storage)?.unwrap_or_default();
         if let Some(bytes_max) = self.store_bytes_max {
             persister = persister.limited(bytes_max);
@@ -152,12 +153,12 @@ pub struct PreparedServer {
     listener: Listener,
     peers: Vec<End>,
     me: ServerId,
-    persister: Persister,
+    persister: Storage,
 }
 
 impl PreparedServer {
     /// Returns the peers, the ID and the storage with which to start Raft.
-    pub fn raft_arguments(&self) -> (Vec<RaftEnd>, ServerId, Persister) {
+    pub fn raft_arguments(&self) -> (Vec<RaftEnd>, ServerId, Storage) {
         (self.peers.iter().map(End::client).collect(), self.me, self.persister.clone())
     }
 

@@ -26,7 +26,7 @@ use std::{env, ffi::OsString, panic, process::ExitCode};
 
 use clap::Parser;
 use labrpc::tcp::PROTOCOL;
-use raft::persister::FORMAT;
+use raft_disk::FORMAT;
 
 pub use process::{CONTROLLER, ServerProcess};
 pub use settings::{CLUSTER, DEFAULT_WRITE_TIMEOUT_MS, Settings, address, paths};

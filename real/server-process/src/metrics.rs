@@ -3,7 +3,7 @@
 use std::{fs, io, time::Duration};
 
 use labrpc::tcp::Wire;
-use raft::Persister;
+use raft_disk::Storage;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::status::{ServerStatus, StatusReporter};
@@ -58,7 +58,7 @@ async fn read_request_path(
 }
 
 /// Formats the metrics in the text format of Prometheus.
-fn render_prometheus_metrics(server: &ServerStatus, persister: &Persister) -> String {
+fn render_prometheus_metrics(server: &ServerStatus, persister: &Storage) -> String {
     let store_bytes_max = persister.bytes_max().unwrap_or_default() as u64;
     let metrics = [
         ("raft_term", "gauge", "Latest term seen.", server.term),
@@ -165,7 +165,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn waiting_for_a_request_times_out() {
         let (persister, end) =
-            (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
+            (Storage::in_memory(), Network::new(1, Latency::None).make_end("me").client());
         let raft = DurableRaft::on_storage(vec![end], 0, persister.clone(), apply_channel().0);
         let reporter = StatusReporter { name: "me".into(), raft, redis: None };
         let (mut client, server) = duplex(1);
@@ -200,7 +200,7 @@ mod tests {
             snapshot_bytes: 6,
             ..server("me", "leader", 7)
         };
-        let persister = Persister::new().limited(9);
+        let persister = Storage::in_memory().limited(9);
         persister.count(Some(8));
         let page = render_prometheus_metrics(&server, &persister);
         let samples: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();

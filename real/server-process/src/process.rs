@@ -6,7 +6,8 @@ use labrpc::{
     End, Server,
     tcp::{Party, Tls},
 };
-use raft::{Persister, RaftEnd, ServerId};
+use raft::{RaftEnd, ServerId};
+use raft_disk::Storage;
 use raft_durable::{DurableRaft, PreparedServer, ServerConfig};
 use redis_front_end::{
     ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock, Store, TOO_MANY_CLIENTS,
@@ -122,7 +123,7 @@ impl ServerProcess {
     }
 
     /// Returns the peers, the ID and the storage with which to start the server.
-    pub fn raft_arguments(&self) -> (Vec<RaftEnd>, ServerId, Persister) {
+    pub fn raft_arguments(&self) -> (Vec<RaftEnd>, ServerId, Storage) {
         self.prepared.raft_arguments()
     }
 

@@ -207,7 +207,8 @@ pub fn leader<'a>(servers: impl IntoIterator<Item = &'a ServerStatus>) -> Option
 #[cfg(test)]
 pub(crate) mod tests {
     use labrpc::{Latency, Network, Server};
-    use raft::{Persister, apply_channel};
+    use raft::apply_channel;
+    use raft_disk::Storage;
     use tarpc::ServerError;
     use tokio::time::Instant;
 
@@ -288,7 +289,7 @@ pub(crate) mod tests {
             net.enable(name, true);
             end
         };
-        let (persister, (sender, _receiver)) = (Persister::new(), apply_channel());
+        let (persister, (sender, _receiver)) = (Storage::in_memory(), apply_channel());
         let raft = DurableRaft::on_storage(
             vec![net.make_end("alone").client()],
             0,

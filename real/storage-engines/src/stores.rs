@@ -4,7 +4,8 @@ use std::{ops::Range, path::Path};
 
 use bytes::Bytes;
 use fjall::{Database as FjallDatabase, Keyspace, KeyspaceCreateOptions, PersistMode};
-use raft_storage::persister::{Change, Persister};
+use raft_disk::Storage;
+use raft_storage::persister::Change;
 use redb::{Database, ReadableTable, TableDefinition};
 
 /// The operations that Raft needs from its storage.
@@ -20,13 +21,13 @@ const PLACEHOLDER_HEADER: &[u8] = b"a term, a vote, and where the log begins";
 
 /// The storage that the labs' Raft uses.
 pub(crate) struct PersisterStore {
-    persister: Persister,
+    persister: Storage,
     first: u64,
 }
 
 impl PersisterStore {
     pub(crate) fn open(path: &Path) -> anyhow::Result<Self> {
-        Ok(PersisterStore { persister: Persister::open(path, "bench")?, first: 1 })
+        Ok(PersisterStore { persister: Storage::open(path, "bench")?, first: 1 })
     }
 
     /// Returns a change that keeps the records from `self.first` up to but excluding `end`, and

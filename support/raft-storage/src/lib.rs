@@ -10,13 +10,8 @@
 #![warn(clippy::disallowed_methods)]
 
 pub mod apply;
-#[cfg(feature = "disk")]
-mod disk;
 pub mod persister;
 pub mod status;
-
-#[cfg(feature = "faults")]
-pub use disk::gated;
 
 /// A term number. It is 0 before the first election.
 pub type Term = u64;

@@ -1,7 +1,9 @@
 //! Stable storage for the Raft state and the snapshot. Both are bytes, and are saved atomically.
 //!
-//! In the labs, the storage is memory that outlives a server. Real servers also keep a copy in a
-//! directory (the feature `disk`).
+//! The storage is memory that outlives a server. The labs need nothing from `backing.rs`, through
+//! which a real server adds a disk.
+
+mod backing;
 
 use std::{
     collections::VecDeque,
@@ -15,10 +17,7 @@ use std::{
 
 use bytes::Bytes;
 
-#[cfg(feature = "disk")]
-use crate::disk;
-#[cfg(feature = "disk")]
-pub use crate::disk::{FORMAT, OpenError, Reason};
+pub use backing::Backing;
 
 /// Holds two byte strings, Raft state and snapshot, both empty at first. Clones share the storage;
 /// [`Persister::copy`] makes an independent one.
@@ -28,12 +27,9 @@ pub use crate::disk::{FORMAT, OpenError, Reason};
 /// the cost of a save does not grow with the log. Both forms count towards the reported sizes.
 #[derive(Clone, Debug, Default)]
 pub struct Persister {
-    pub(crate) stored: Arc<Mutex<StoredData>>,
-    /// The storage limit in bytes, if there is one.
-    pub(crate) bytes_max: Option<usize>,
-    /// The disk to which changes are also written, if there is one.
-    #[cfg(feature = "disk")]
-    pub(crate) disk: Option<Arc<disk::DiskWriterHandle>>,
+    stored: Arc<Mutex<StoredData>>,
+    /// Always `None` in the labs.
+    backing: Option<Arc<dyn Backing>>,
 }
 
 /// The Raft state as it is stored: a head, which every save replaces, and consecutively numbered
@@ -50,24 +46,18 @@ pub struct RaftState {
 
 /// The in-memory contents of a persister, which its clones share.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct StoredData {
-    pub(crate) state: RaftState,
+struct StoredData {
+    state: RaftState,
     /// Sum of the lengths of all records.
-    pub(crate) record_bytes: usize,
-    pub(crate) snapshot: Bytes,
-    /// The size of the service's data in bytes, if the service reports it.
-    pub(crate) counted: Option<usize>,
-    /// Whether the service itself refuses the commands for which its data has no room.
-    pub(crate) is_limited_by_service: bool,
-    #[cfg(feature = "disk")]
-    pub(crate) note: disk::NoteAndRecoverySettings,
-    pub(crate) saves: u64,
-    pub(crate) watcher: Option<SaveCallback<Persister>>,
-    pub(crate) listener: Option<SaveCallback<Change>>,
+    record_bytes: usize,
+    snapshot: Bytes,
+    saves: u64,
+    watcher: Option<SaveCallback<Persister>>,
+    listener: Option<SaveCallback<Change>>,
 }
 
 /// A callback that runs on each save.
-pub(crate) struct SaveCallback<T>(Arc<dyn Fn(&T) + Send + Sync>);
+struct SaveCallback<T>(Arc<dyn Fn(&T) + Send + Sync>);
 
 impl<T> Clone for SaveCallback<T> {
     fn clone(&self) -> Self {
@@ -93,9 +83,6 @@ pub struct Change {
     /// The new snapshot, if it changes.
     pub snapshot: Option<Bytes>,
 }
-
-/// The extra bytes that a full store allows for commands that free space.
-const RESERVE_FOR_DELETIONS: usize = 64 << 20;
 
 /// How many times a server has started in this process.
 static INCARNATIONS: AtomicU64 = AtomicU64::new(0);
@@ -125,63 +112,12 @@ impl Persister {
     /// other.
     #[must_use]
     pub fn copy(&self) -> Self {
-        #[cfg(feature = "faults")]
-        if let Some(left) = self.after_power_failure() {
-            return left;
-        }
         let stored = StoredData { watcher: None, listener: None, ..self.lock().clone() };
-        let copy = Persister { bytes_max: self.bytes_max, ..Persister::new() };
-        *copy.lock() = stored;
-        copy
-    }
-
-    /// Limits the Raft state and the snapshot together to `bytes_max` bytes. A leader refuses a
-    /// command that does not fit ([`Persister::has_room`]). All other saves ignore the limit.
-    #[must_use]
-    pub fn limited(self, bytes_max: usize) -> Self {
-        Persister { bytes_max: Some(bytes_max), ..self }
-    }
-
-    /// Returns the storage limit in bytes, if there is one.
-    pub fn bytes_max(&self) -> Option<usize> {
-        self.bytes_max
-    }
-
-    /// Sets the number of bytes that the service has stored, or `None` if the service does not know
-    /// it. From now on this number counts against the limit instead of the size of the log and the
-    /// snapshot, which keep overwritten values until the next snapshot.
-    pub fn count(&self, bytes: Option<usize>) {
-        self.lock().counted = bytes;
-    }
-
-    /// Declares that the service itself refuses the commands for which its data has no room. A
-    /// leader then limits only the log, so that even an overfull store accepts deletions.
-    pub fn leave_limit_to_service(&self) {
-        self.lock().is_limited_by_service = true;
-    }
-
-    /// Returns the number of bytes that currently count against the limit.
-    pub fn used_bytes(&self) -> usize {
-        let stored = self.lock();
-        stored.counted.unwrap_or_else(|| stored.log_bytes() + stored.snapshot.len())
-    }
-
-    /// Returns whether `bytes` more bytes fit within the limit.
-    pub fn has_room(&self, bytes: usize) -> bool {
-        self.bytes_max.is_none_or(|limit| self.used_bytes() + bytes <= limit)
-    }
-
-    /// Returns whether a leader may accept a command of this size. If the service reports how much
-    /// it has stored, a full store accepts a little more, because a command that deletes data must
-    /// itself fit into the log. The limit then applies to the log and to the store separately.
-    pub fn takes(&self, bytes: usize) -> bool {
-        let Some(limit) = self.bytes_max else { return true };
-        let stored = self.lock();
-        let Some(counted) = stored.counted else {
-            return stored.log_bytes() + stored.snapshot.len() + bytes <= limit;
-        };
-        let counted = if stored.is_limited_by_service { 0 } else { counted };
-        counted.max(stored.log_bytes()) + bytes <= limit + RESERVE_FOR_DELETIONS
+        let memory = Persister { stored: Arc::new(Mutex::new(stored)), backing: None };
+        match &self.backing {
+            Some(backing) => backing.copy(memory),
+            None => memory,
+        }
     }
 
     /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the
@@ -197,24 +133,19 @@ impl Persister {
         self.lock().listener = Some(SaveCallback(Arc::new(listener)));
     }
 
-    /// Saves one change atomically. With a disk, the change is durable when this method returns.
+    /// Saves one change atomically. The change survives a crash once this method has returned.
     ///
     /// # Panics
     /// If the change would leave a gap in the numbering of the records.
     pub fn save(&self, change: Change) {
-        self.save_later(change);
-        #[cfg(feature = "disk")]
-        if let Some(disk) = &self.disk {
-            disk.block_until_durable();
+        self.store_and_notify(change);
+        if let Some(backing) = &self.backing {
+            backing.block_until_durable();
         }
     }
 
-    /// Like [`Persister::save`], but does not wait for a disk: **no message may depend on the
-    /// change before [`Persister::flushed`] has returned.** In memory there is nothing to wait for.
-    ///
-    /// # Panics
-    /// In the same cases as [`Persister::save`].
-    pub fn save_later(&self, change: Change) {
+    /// Applies a change, and reports it to the listener, the backing and the watcher.
+    fn store_and_notify(&self, change: Change) {
         let watcher = {
             let mut stored = self.lock();
             stored.saves += 1;
@@ -222,9 +153,8 @@ impl Persister {
             if let Some(SaveCallback(notify)) = &stored.listener {
                 notify(&change);
             }
-            #[cfg(feature = "disk")]
-            if let Some(disk) = &self.disk {
-                disk.queue_change(change);
+            if let Some(backing) = &self.backing {
+                backing.record(change);
             }
             stored.watcher.clone()
         };
@@ -232,51 +162,6 @@ impl Persister {
         if let Some(SaveCallback(notify)) = watcher {
             notify(self);
         }
-    }
-
-    /// Waits until everything saved so far is durable.
-    ///
-    /// # Cancel safety
-    /// The future only waits, so it can be dropped at any time.
-    pub async fn flushed(&self) {
-        #[cfg(feature = "disk")]
-        if let Some(disk) = &self.disk {
-            disk.wait_until_flushed().await;
-        }
-    }
-
-    /// Writes a snapshot to the disk while other saves continue, and returns it once it is written.
-    /// A [`Change`] that carries the returned bytes then costs no more to write than any other
-    /// change, and the operating system can reclaim their memory. Returns `None` if a newer
-    /// snapshot has replaced this one. Without a disk, the snapshot is returned at once.
-    ///
-    /// # Cancel safety
-    /// If the future is dropped, the file may still be written, but the saved state does not
-    /// change.
-    pub async fn prepared(&self, snapshot: Bytes) -> Option<Bytes> {
-        #[cfg(feature = "disk")]
-        if let Some(disk) = &self.disk {
-            return disk.queue_snapshot(snapshot).await.ok();
-        }
-        Some(snapshot)
-    }
-
-    /// Returns whether the storage uses a disk, in which case saves take time.
-    pub fn is_on_disk(&self) -> bool {
-        #[cfg(feature = "disk")]
-        return self.disk.is_some();
-        #[cfg(not(feature = "disk"))]
-        false
-    }
-
-    /// Returns whether this is storage as in the labs: in memory, never replaced, and without a
-    /// limit. Any other storage requires the crate `raft-durable`.
-    pub fn is_plain_memory(&self) -> bool {
-        #[cfg(feature = "disk")]
-        if self.is_on_disk() || self.is_replaceable() {
-            return false;
-        }
-        self.bytes_max.is_none()
     }
 
     /// Saves the Raft state as one byte string, and leaves the snapshot as it is.
@@ -323,30 +208,18 @@ impl Persister {
         self.lock().saves
     }
 
-    /// Returns how many of the saves are durable. Without a disk, every save is durable at once.
-    pub fn durable_saves(&self) -> u64 {
-        // Hold the lock across both reads. A save in between could make the number of waiting saves
-        // exceed the total.
-        let stored = self.lock();
-        #[cfg(feature = "disk")]
-        if let Some(disk) = &self.disk {
-            return stored.saves - disk.pending_save_count();
-        }
-        stored.saves
-    }
-
-    pub(crate) fn lock(&self) -> MutexGuard<'_, StoredData> {
+    fn lock(&self) -> MutexGuard<'_, StoredData> {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl StoredData {
     /// Returns the size of the Raft state in bytes: the head and all records.
-    pub(crate) fn log_bytes(&self) -> usize {
+    fn log_bytes(&self) -> usize {
         self.state.head.len() + self.record_bytes
     }
 
-    pub(crate) fn apply(&mut self, change: &Change) {
+    fn apply(&mut self, change: &Change) {
         self.retain_records(&change.keep);
         self.record_bytes += change.append.iter().map(Bytes::len).sum::<usize>();
         self.state.records.extend(change.append.iter().cloned());

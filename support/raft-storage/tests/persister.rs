@@ -203,13 +203,13 @@ fn a_copy_is_independent() {
     assert_eq!((original.read_raft_state(), original.raft_state_size()), (b"original".to_vec(), 8));
 }
 
-/// A copy keeps the size limit and the number of saves, which tells Raft that this is a restart.
+/// A copy keeps the number of saves, which tells Raft that this is a restart.
 #[test]
-fn a_copy_keeps_the_limit_and_the_save_count() {
-    let original = Persister::new().limited(10);
+fn a_copy_keeps_the_save_count() {
+    let original = Persister::new();
     original.save_raft_state(b"");
     let copy = original.copy();
-    assert_eq!((copy.bytes_max(), copy.saves(), copy.durable_saves()), (Some(10), 1, 1));
+    assert_eq!((copy.saves(), copy.durable_saves()), (1, 1));
 }
 
 /// `Persister::holding` is how storage is passed to a server in another process.

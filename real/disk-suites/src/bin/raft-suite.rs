@@ -11,6 +11,7 @@ use raft_tests::{RaftHandle, RaftServer, Solution};
 use tokio::sync::watch;
 
 fn main() -> ExitCode {
+    disk_suites::use_simulated_disks();
     simulator::suite_main(raft_tests::cases_for::<LinkedRaft>())
 }
 

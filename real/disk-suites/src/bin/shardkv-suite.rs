@@ -17,6 +17,7 @@ use shardkv_suite::{LinkedSolution as Lab, interface::convert_place};
 use shardkv_tests::{Adapter, ConfigurationLookup, LARGE_SHARD_CASES, MakeEnd, Place};
 
 fn main() -> ExitCode {
+    disk_suites::use_simulated_disks();
     shardctrler_tests::register(&Controller);
     shardkv_tests::register(&Groups);
     simulator::suite_main([&shardkv_tests::cases(), LARGE_SHARD_CASES].concat())

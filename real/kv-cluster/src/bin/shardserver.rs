@@ -45,7 +45,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let server = GroupServer::on_storage(shardkv::Place {
         peers,
         me,
-        persister,
+        persister: persister.into(),
         raft_state_bytes_max: Some(arguments.log_bytes_max),
         gid: arguments.gid,
         controller: registration.guarded_controller(),

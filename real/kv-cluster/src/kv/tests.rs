@@ -8,7 +8,7 @@ use kvraft::{
     session::{ExactlyOnce, Request},
 };
 use labrpc::{Latency, Network};
-use raft::Persister;
+use raft_disk::Storage;
 use tempfile::TempDir;
 use tokio::time::sleep;
 
@@ -18,12 +18,12 @@ type Rsm = kvraft_durable::DurableRsm<ExactlyOnce<Kv>>;
 
 const LIMIT: usize = 10_000;
 
-fn open(folder: &TempDir, limit: usize) -> Persister {
-    Persister::open(folder.path(), "me").expect("the folder is free").limited(limit)
+fn open(folder: &TempDir, limit: usize) -> Storage {
+    Storage::open(folder.path(), "me").expect("the folder is free").limited(limit)
 }
 
 /// Starts a group of one server that enforces its limit, and waits until it leads.
-async fn start_leader(persister: &Persister) -> Rsm {
+async fn start_leader(persister: &Storage) -> Rsm {
     let end = Network::new(1, Latency::None).make_end("me").client();
     let server = Rsm::on_storage(vec![end], 0, persister.clone(), None, ExactlyOnce::default());
     let mut state = server.raft().lab().watch_state();

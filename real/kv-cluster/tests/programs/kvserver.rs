@@ -12,7 +12,8 @@ use std::{
 use clap::Parser;
 use kv_cluster::{KvServer, KvStore};
 use labrpc::{Latency, Network, tcp::Party};
-use raft::{Persister, apply_channel};
+use raft::apply_channel;
+use raft_disk::Storage;
 use raft_durable::DurableRaft;
 use server_process::{CLUSTER, ServerProcess, Settings, founding::found_group, status};
 use tokio::{
@@ -241,8 +242,7 @@ fn a_panic_makes_the_server_exit() {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     runtime.expect("a runtime").block_on(async {
-        let persister =
-            Persister::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
+        let persister = Storage::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
         let end = Network::new(1, Latency::None).make_end("me").client();
         let (sender, committed) = apply_channel();
         let raft = DurableRaft::on_storage(vec![end], 0, persister, sender);
@@ -290,7 +290,7 @@ async fn the_settings_take_effect() {
 
     let (peers, me, _) = process.raft_arguments();
     // A server on the labs' storage needs no founding.
-    let server = KvServer::on_storage(peers, me, Persister::new(), None);
+    let server = KvServer::on_storage(peers, me, Storage::in_memory(), None);
     let store =
         KvStore::new(&server, &process.status_reporter(server.raft()), process.peers.clone());
     process.open_redis(server.raft(), store).expect("its port is open");

@@ -18,8 +18,7 @@ fn a_refused_open_leaves_the_folder_unchanged() {
     );
     drop(persister);
     let before = read_all_files(folder.path());
-    Persister::open(folder.path(), "server 2")
-        .expect_err("the directory belongs to another server");
+    Storage::open(folder.path(), "server 2").expect_err("the directory belongs to another server");
     assert_eq!(read_all_files(folder.path()), before);
 }
 
@@ -86,7 +85,7 @@ fn a_snapshot_is_freed_by_another_thread() {
         }
     }
     let (sender, dropped_by) = std::sync::mpsc::channel();
-    drop(crate::disk::files::DroppedInBackground(Some(DropReporter(sender))));
+    drop(crate::files::DroppedInBackground(Some(DropReporter(sender))));
     assert_ne!(dropped_by.recv().expect("the value is dropped"), std::thread::current().id());
 }
 

@@ -18,7 +18,7 @@ use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use super::{
-    Change, Persister, Reason,
+    Change, Reason, Storage,
     files::RealFolder,
     forgetful::{ForgetfulFolder, PowerFailureCountdown},
     frame::{self, LogMetadata, SnapshotFile},
@@ -35,7 +35,7 @@ fn seed_count() -> u64 {
 /// The head, the records by number, and the snapshot.
 type StoredState = (Bytes, BTreeMap<u64, Bytes>, Bytes);
 
-fn state_of(persister: &Persister) -> StoredState {
+fn state_of(persister: &Storage) -> StoredState {
     let state = persister.raft_state();
     (state.head, (state.first..).zip(state.records).collect(), persister.read_snapshot())
 }
@@ -49,19 +49,19 @@ fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a temporary folder")
 }
 
-fn open_persister(folder: &Path) -> Persister {
-    Persister::open(folder, "server 1").expect("the directory can be opened")
+fn open_persister(folder: &Path) -> Storage {
+    Storage::open(folder, "server 1").expect("the directory can be opened")
 }
 
 /// Like `open`, but without real syncs or a writer thread, for tests that open thousands of times.
-fn open_without_syncs(folder: &Path) -> Result<Persister, Reason> {
+fn open_without_syncs(folder: &Path) -> Result<Storage, Reason> {
     open_with_power_failure_after(folder, &mut SmallRng::seed_from_u64(1), u64::MAX)
         .map(|forgetful| forgetful.persister)
 }
 
 /// Asserts that the directory cannot be opened, and returns the reason.
 fn expect_open_error(folder: &Path) -> Reason {
-    Persister::open(folder, "server 1").expect_err("the directory must be refused").reason
+    Storage::open(folder, "server 1").expect_err("the directory must be refused").reason
 }
 
 /// Returns the path of the newest log.
@@ -275,7 +275,7 @@ fn a_folder_refuses_a_second_process_and_a_different_owner() {
     let persister = open_persister(folder.path());
     assert!(matches!(expect_open_error(folder.path()), Reason::InUse));
     drop(persister);
-    let error = Persister::open(folder.path(), "server 2")
+    let error = Storage::open(folder.path(), "server 2")
         .expect_err("the directory belongs to another server");
     let expected =
         format!("{}: this is the data of server 1, not of server 2", folder.path().display());
@@ -315,7 +315,7 @@ fn log_bytes_match_the_format_version() {
 /// Storage on a disk that loses unsynced writes. The test drives the writer, so that the seed
 /// determines the whole run.
 struct ForgetfulStorage {
-    persister: Persister,
+    persister: Storage,
     writer: Writer,
 }
 
@@ -330,10 +330,7 @@ fn open_with_power_failure_after(
         ForgetfulFolder::open(path, rng.random(), PowerFailureCountdown::after_operations(calls))
             .expect("the directory can be read");
     let (disk, stored, writer) = restore_from_folder(Box::new(folder), "server 1")?;
-    Ok(ForgetfulStorage {
-        persister: Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None },
-        writer,
-    })
+    Ok(ForgetfulStorage { persister: Storage::assemble(stored, Some(disk)), writer })
 }
 
 /// A new log is written from the in-memory state, so it must include a snapshot that was saved just
@@ -355,7 +352,7 @@ fn a_new_log_includes_a_snapshot_that_was_just_saved() {
 /// If the service reports its size, a full store must still accept the commands that delete data.
 #[test]
 fn a_full_store_accepts_commands_that_free_space() {
-    let persister = Persister::new().limited(20);
+    let persister = Storage::in_memory().limited(20);
     persister
         .save(Change { snapshot: Some("snap".into()), ..change("head", 1..1, &["1234567890"]) });
     assert_eq!(
@@ -373,7 +370,7 @@ fn a_full_store_accepts_commands_that_free_space() {
         [1, 64 << 20, (64 << 20) + 1].map(|bytes| persister.takes(bytes)),
         [true, true, false]
     );
-    assert!(!persister.has_room(1) && Persister::new().has_room(usize::MAX / 2));
+    assert!(!persister.has_room(1) && Storage::in_memory().has_room(usize::MAX / 2));
     persister.count(Some(0));
     assert!(!persister.takes((64 << 20) + 10), "the limit also applies to the log");
 }
@@ -406,7 +403,7 @@ type PendingSnapshotWrite = Option<oneshot::Receiver<Bytes>>;
 /// Returns a change like Raft's: it appends records, and may truncate the log or compact it with a
 /// snapshot. The snapshot either comes from a leader or has been written in slices.
 fn random_change(
-    persister: &Persister,
+    persister: &Storage,
     sliced: &mut PendingSnapshotWrite,
     rng: &mut SmallRng,
 ) -> Change {
@@ -458,7 +455,7 @@ fn durable_saves_survive_power_failures() {
             // The recovered state is durable, because opening the storage writes it to a new log.
             states.truncate(durable + at + 1);
             durable += at;
-            let (disk, mut sliced) = (persister.disk.clone().expect("a disk"), None);
+            let (disk, mut sliced) = (persister.disk().expect("a disk"), None);
             loop {
                 for _ in 0..rng.random_range(1..4) {
                     persister.save_later(random_change(&persister, &mut sliced, &mut rng));

@@ -1,7 +1,7 @@
 //! Checks that storage notices files that were copied, mixed with older ones, or deleted.
 
 use super::*;
-use crate::disk::{
+use crate::{
     files::{File, Folder},
     origin::{self, FileIdentity},
 };

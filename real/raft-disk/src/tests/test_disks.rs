@@ -63,7 +63,7 @@ fn a_forgetful_disk_keeps_only_what_was_synced() {
 #[cfg(feature = "faults")]
 #[tokio::test(start_paused = true)]
 async fn a_simulated_disk_keeps_only_what_was_synced() {
-    let persister = Persister::simulated().limited(10);
+    let persister = Storage::simulated().limited(10);
     let outcomes = || (0..200).map(|_| persister.copy().raft_state().head).collect::<BTreeSet<_>>();
     persister.save_later(change("old", 0..0, &[]));
     persister.flushed().await;

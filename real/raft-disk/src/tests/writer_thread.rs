@@ -54,7 +54,10 @@ fn queued_saves_are_written_after_drop() {
 fn dropping_storage_waits_for_the_writer_thread() {
     let folder = temporary_folder();
     let (persister, gate) = open_gated_storage(folder.path());
-    let stored = persister.stored.clone();
+    // The listener lives as long as the saved state, to which the writer thread has a handle.
+    let stored = Arc::new(());
+    let held = stored.clone();
+    persister.listen(move |_| drop(held.clone()));
     gate.set_open(false);
     persister.save_later(change("last", 0..0, &[]));
     gate.wait_for_blocked_sync();
@@ -165,7 +168,7 @@ fn a_blocking_save_returns_only_after_it_is_synced() {
         opens.store(true, Ordering::Release);
         opener.set_open(true);
     });
-    persister.disk.as_ref().expect("a disk").block_until_durable();
+    persister.disk().expect("a disk").block_until_durable();
     assert!(is_open.load(Ordering::Acquire), "`wait` returned before the save was synced");
 }
 
@@ -194,14 +197,14 @@ fn one_sync_wakes_all_waiting_callers() {
 }
 
 /// Opens storage on a disk that loses unsynced writes, with a running writer thread.
-fn open_with_writer_thread(folder: &Path) -> Persister {
+fn open_with_writer_thread(folder: &Path) -> Storage {
     let folder =
         ForgetfulFolder::open(folder, 1, PowerFailureCountdown::after_operations(u64::MAX))
             .expect("the directory can be read");
     let (mut disk, stored, writer) =
         restore_from_folder(Box::new(folder), "server 1").expect("the directory is empty");
     disk.start(writer, None);
-    Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
+    Storage::assemble(stored, Some(disk))
 }
 
 /// After an error the disk's contents are unknown, even if the next sync succeeds. Nothing more may
@@ -214,7 +217,7 @@ async fn nothing_is_written_after_a_disk_error() {
         persister.save(change("durable", 0..0, &[]));
         fs::write(folder.path().join("fault"), fault).expect("the write succeeds");
         if is_snapshot {
-            drop(persister.disk.as_ref().expect("a disk").queue_snapshot("uncertain".into()));
+            drop(persister.disk().expect("a disk").queue_snapshot("uncertain".into()));
         } else {
             persister.save_later(change("uncertain", 0..0, &[]));
         }
@@ -244,6 +247,6 @@ async fn nothing_is_written_after_a_disk_error() {
 /// Encoding a snapshot on the runtime's thread would delay heartbeats.
 #[tokio::test]
 async fn blocking_work_runs_on_another_thread() {
-    let worker = Persister::new().run_blocking(|| thread::current().id()).await;
+    let worker = Storage::in_memory().run_blocking(|| thread::current().id()).await;
     assert_ne!(worker, thread::current().id());
 }

@@ -11,7 +11,7 @@ use std::{
 
 use labrpc::{Latency, Network, Server, Service};
 use raft::{
-    ApplyMsg, ApplyReceiver, Persister, Term,
+    ApplyMsg, ApplyReceiver, Term,
     append_entries::AppendEntriesReply,
     apply_channel,
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
@@ -19,6 +19,7 @@ use raft::{
     request_vote::{RequestVoteArgs, RequestVoteReply},
     rpc::RaftService,
 };
+use raft_disk::Storage;
 use tarpc::server::Serve;
 use tokio::time::sleep;
 
@@ -94,8 +95,12 @@ impl Fixture {
             end.client()
         };
         let (sender, applied) = apply_channel();
-        let raft =
-            DurableRaft::on_storage(["0", "1", "2"].map(end).into(), 0, Persister::new(), sender);
+        let raft = DurableRaft::on_storage(
+            ["0", "1", "2"].map(end).into(),
+            0,
+            Storage::in_memory(),
+            sender,
+        );
         let fixture = Fixture { raft, applied, peers, net };
         fixture.wait_until_leader().await;
         fixture.commit(1).await;

@@ -44,7 +44,7 @@ impl GroupReport {
 }
 
 impl DurableRaft {
-    /// Lets a server whose storage is [`awaiting_init`](raft::Persister::awaiting_init) found its
+    /// Lets a server whose storage is [`awaiting_init`](raft_disk::Storage::awaiting_init) found its
     /// group, which it does only if no server of the group has data.
     pub fn allow_founding(&self) {
         if let Some(rejoining) = &self.state.rejoining {
@@ -53,7 +53,7 @@ impl DurableRaft {
     }
 
     /// Waits until this server knows that its group has been founded. Returns at once if the
-    /// storage is not [replaceable](raft::Persister::replaceable).
+    /// storage is not [replaceable](raft_disk::Storage::replaceable).
     ///
     /// # Cancel safety
     /// The future only waits, so it can be dropped at any time.
@@ -65,7 +65,7 @@ impl DurableRaft {
     }
 
     /// Waits until the group has been founded, and returns its random id. Never returns if the
-    /// storage is not [replaceable](raft::Persister::replaceable).
+    /// storage is not [replaceable](raft_disk::Storage::replaceable).
     ///
     /// # Cancel safety
     /// The future only waits, so it can be dropped at any time.

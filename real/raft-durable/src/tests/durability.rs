@@ -14,7 +14,7 @@ use std::{
 
 use labrpc::{Latency, Network};
 use raft::{
-    ApplyMsg, ApplyReceiver, Persister,
+    ApplyMsg, ApplyReceiver,
     append_entries::AppendEntriesArgs,
     apply_channel,
     install_snapshot::InstallSnapshotArgs,
@@ -22,7 +22,8 @@ use raft::{
     request_vote::RequestVoteArgs,
     rpc::RaftService,
 };
-use raft_storage::gated::{GateGuard, SyncGate, open_gated_storage};
+use raft_disk::Storage;
+use raft_disk::gated::{GateGuard, SyncGate, open_gated_storage};
 use tarpc::context;
 use tempfile::TempDir;
 
@@ -327,7 +328,7 @@ async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
 async fn all_persistent_state_survives_reopening() {
     let (folder, net) = (temporary_folder(), Network::new(1, Latency::None));
     let open = |name: &str| {
-        let persister = Persister::open(folder.path(), "server 0").expect("the directory opens");
+        let persister = Storage::open(folder.path(), "server 0").expect("the directory opens");
         let peers = (0..3).map(|to| net.make_end(format!("{name} to {to}")).client()).collect();
         DurableRaft::on_storage(peers, 0, persister, apply_channel().0)
     };

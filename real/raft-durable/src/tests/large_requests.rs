@@ -12,13 +12,14 @@ use std::{
 use bytes::Bytes;
 use labrpc::{Latency, Network, Server, Service};
 use raft::{
-    ApplyMsg, ApplyReceiver, Persister,
+    ApplyMsg, ApplyReceiver,
     append_entries::{AppendEntriesArgs, AppendEntriesReply, Conflict},
     apply_channel,
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
     request_vote::{RequestVoteArgs, RequestVoteReply},
     rpc::RaftService,
 };
+use raft_disk::Storage;
 use tarpc::{context, server::Serve};
 use tokio::time::{sleep, timeout};
 
@@ -43,10 +44,10 @@ struct Cluster {
 
 impl Cluster {
     fn new() -> Cluster {
-        Cluster::with_storage(Persister::simulated)
+        Cluster::with_storage(Storage::simulated)
     }
 
-    fn with_storage(storage: impl Fn() -> Persister) -> Cluster {
+    fn with_storage(storage: impl Fn() -> Storage) -> Cluster {
         let net = Network::new(1, Latency::None);
         let server = |me: usize| {
             let end = |to: usize| {
@@ -135,11 +136,11 @@ async fn a_snapshot_is_sent_until_it_arrives() {
 async fn cluster_with_lagging_follower(bytes_max: Option<usize>) -> (Cluster, DurableRaft, String) {
     let cluster = Cluster::with_storage(|| match bytes_max {
         Some(bytes_max) => {
-            let persister = Persister::simulated().limited(bytes_max);
+            let persister = Storage::simulated().limited(bytes_max);
             persister.count(Some(0));
             persister
         }
-        None => Persister::simulated(),
+        None => Storage::simulated(),
     });
     let leader = cluster.wait_for_leader().await;
     let (raft, end) =
@@ -251,7 +252,7 @@ async fn a_large_request_is_not_repeated_while_in_flight() {
     for (last_included_index, bytes) in [(0, 10_000), (0, 300_000), (5, 300_000)] {
         let payload = Bytes::from(vec![7; bytes]);
         let (net, peer, persister) =
-            (Network::new(1, Latency::None), SlowPeer::default(), Persister::simulated());
+            (Network::new(1, Latency::None), SlowPeer::default(), Storage::simulated());
         let slow = peer.clone();
         let service = Service::new("RaftService", move |ctx, request| {
             RaftService::serve(slow.clone()).serve(ctx, request)

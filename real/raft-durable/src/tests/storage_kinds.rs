@@ -6,7 +6,8 @@ use std::{
 };
 
 use labrpc::{Latency, Network};
-use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, apply_channel};
+use raft::{ApplyMsg, ApplyReceiver, Raft, RaftEnd, apply_channel};
+use raft_disk::Storage;
 use tokio::time::timeout;
 
 use crate::DurableRaft;
@@ -19,7 +20,7 @@ fn lone_end() -> Vec<RaftEnd> {
 }
 
 /// Starts a single server, and waits until it is the leader.
-async fn start_lone_leader(persister: &Persister) -> (DurableRaft, ApplyReceiver) {
+async fn start_lone_leader(persister: &Storage) -> (DurableRaft, ApplyReceiver) {
     let (sender, applied) = apply_channel();
     let raft = DurableRaft::on_storage(lone_end(), 0, persister.clone(), sender);
     let mut state = raft.lab().watch_state();
@@ -32,7 +33,7 @@ async fn start_lone_leader(persister: &Persister) -> (DurableRaft, ApplyReceiver
 /// the command may free space.
 #[tokio::test(start_paused = true)]
 async fn a_leader_rejects_a_command_that_does_not_fit() {
-    let persister = Persister::new().limited(1000);
+    let persister = Storage::in_memory().limited(1000);
     let (raft, _applied) = start_lone_leader(&persister).await;
     let (term, _) = raft.get_state();
     assert_eq!(raft.start(vec![0; 1000]), (0, term, false));
@@ -45,7 +46,7 @@ async fn a_leader_rejects_a_command_that_does_not_fit() {
 /// A new leader needs one entry of its own to commit older entries, even if the store is full.
 #[tokio::test(start_paused = true)]
 async fn a_new_leader_can_append_its_first_entry_even_if_the_storage_is_full() {
-    let persister = Persister::new();
+    let persister = Storage::in_memory();
     let (before, applied) = start_lone_leader(&persister).await;
     before.start("a");
     applied.recv().await;
@@ -61,8 +62,8 @@ async fn a_new_leader_can_append_its_first_entry_even_if_the_storage_is_full() {
 
 #[tokio::test(start_paused = true)]
 async fn the_lab_refuses_a_disk_and_replaceable_storage() {
-    for persister in [Persister::simulated(), Persister::new().replaceable()] {
-        let make = || Raft::make(lone_end(), 0, persister, apply_channel().0);
+    for persister in [Storage::simulated(), Storage::in_memory().replaceable()] {
+        let make = || Raft::make(lone_end(), 0, persister.into(), apply_channel().0);
         catch_unwind(AssertUnwindSafe(make)).expect_err("the storage needs a `DurableRaft`");
     }
 }
@@ -70,5 +71,5 @@ async fn the_lab_refuses_a_disk_and_replaceable_storage() {
 #[tokio::test(start_paused = true)]
 #[should_panic = "DurableRaft::add_services"]
 async fn the_labs_handle_offers_no_service() {
-    start_lone_leader(&Persister::simulated()).await.0.lab().service();
+    start_lone_leader(&Storage::simulated()).await.0.lab().service();
 }

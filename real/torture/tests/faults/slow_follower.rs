@@ -15,13 +15,14 @@ use std::{
 use futures::future::join_all;
 use labrpc::{Server, Service, tcp::Party};
 use raft::{
-    Persister, RaftEnd,
+    RaftEnd,
     append_entries::{AppendEntriesArgs, AppendEntriesReply},
     apply_channel,
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
     request_vote::{RequestVoteArgs, RequestVoteReply},
     rpc::{RaftService, RaftServiceClient},
 };
+use raft_disk::Storage;
 use raft_durable::DurableRaft;
 use tarpc::{context, server::Serve};
 use tokio::{
@@ -129,7 +130,7 @@ async fn held_bytes_after_sending(sender: Sender, bytes: usize) -> usize {
     let follower = CountingFollower::default();
     let (end, held_bytes) = start_behind_proxy(follower.clone()).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let persister = Persister::open(folder.path().join("leader"), "test").expect("a new directory");
+    let persister = Storage::open(folder.path().join("leader"), "test").expect("a new directory");
     let leader =
         DurableRaft::on_storage(vec![end.clone(); 2], 0, persister.clone(), apply_channel().0);
     follower.wait_for_heartbeats(1).await;

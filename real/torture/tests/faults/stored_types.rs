@@ -7,7 +7,7 @@ use kvraft::StateMachine;
 use kvraft_durable::{DurableMachine, DurableRsm};
 use labgob::{DecodeError, Decoder, Tag};
 use labrpc::{Latency, Network};
-use raft::Persister;
+use raft_disk::Storage;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -74,7 +74,7 @@ impl<T: Unreadable> DurableMachine for Holder<T> {}
 
 /// Starts a group of one server, and waits until it leads.
 async fn start<S: DurableMachine>(
-    persister: &Persister,
+    persister: &Storage,
     limit: Option<usize>,
     machine: S,
 ) -> DurableRsm<S> {
@@ -101,7 +101,7 @@ fn submit_to<S: DurableMachine>(
     let mut output = None;
     let mut panics = panics_during(|| {
         run(async {
-            let persister = Persister::open(folder, "test").expect("the directory is free");
+            let persister = Storage::open(folder, "test").expect("the directory is free");
             let disk = persister.clone();
             let server = tokio::spawn(async move {
                 let (rsm, mut output) = (start(&disk, limit, machine).await, None);
@@ -252,7 +252,7 @@ fn a_renamed_command_is_refused_even_if_the_log_is_empty() {
 fn the_first_snapshot_on_a_disk_is_tried_before_it_replaces_the_log() {
     fn check<T: Unreadable>() {
         let folder = tempfile::tempdir().expect("a folder");
-        let persister = Persister::open(folder.path(), "test").expect("the directory is free");
+        let persister = Storage::open(folder.path(), "test").expect("the directory is free");
         let panics = panics_during(|| {
             run(async {
                 let rsm = start(&persister, Some(1), Holder::<T>::default()).await;

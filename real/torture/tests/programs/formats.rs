@@ -17,7 +17,8 @@ use kvraft::{
 };
 use labgob::layout;
 use labrpc::{ClientEnd, tcp::PROTOCOL};
-use raft::{RaftEnd, persister::FORMAT};
+use raft::RaftEnd;
+use raft_disk::FORMAT;
 use serde::de::DeserializeOwned;
 use server_process::{
     one_group::{StrangerServiceRequest, StrangerServiceResponse},

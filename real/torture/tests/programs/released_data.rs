@@ -29,7 +29,7 @@ const RELEASES: [(&str, u8); 7] = [
 
 #[test]
 fn every_earlier_data_format_has_an_archive() {
-    for format in 1..raft::persister::FORMAT {
+    for format in 1..raft_disk::FORMAT {
         assert!(RELEASES.iter().any(|(_, written)| *written == format), "format {format}");
     }
 }

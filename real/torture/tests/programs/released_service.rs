@@ -13,7 +13,7 @@ use kvraft::{Clerk, StateMachine, session::Request};
 use kvraft_durable::{DurableMachine, DurableServer};
 use labgob::{DecodeError, Decoder, Tag};
 use labrpc::{Latency, Network, tcp::Party};
-use raft::Persister;
+use raft_disk::Storage;
 use raft_durable::ServerConfig;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -52,7 +52,7 @@ impl DurableMachine for TicketDispenser {}
 #[tokio::test]
 async fn a_service_without_tags_keeps_its_state_and_its_sessions() {
     let folder = stored_data::unpack("4f94beab-tickets");
-    let persister = Persister::open(folder.path().join("tickets"), "tickets");
+    let persister = Storage::open(folder.path().join("tickets"), "tickets");
     let persister = persister.expect("the directory opens").replaceable();
     let peers = vec![Network::new(1, Latency::None).make_end("me").client()];
     let server =

@@ -5,7 +5,8 @@ use kv_cluster::{Command, Kv, KvClerk, KvServer, group::GroupMachine};
 use kvraft::{StateMachine, session::ExactlyOnce};
 use labgob::Tag;
 use labrpc::{End, Latency, Network};
-use raft::{Persister, log::Entry};
+use raft::log::Entry;
+use raft_disk::Storage;
 use shardkv::ShardKv;
 use stored_data::leading_tag;
 
@@ -15,7 +16,7 @@ const KV_VALUES_TAG: u32 = 0x8c37_c9e8;
 
 #[tokio::test(start_paused = true)]
 async fn the_tags_of_lab_3_are_unchanged() {
-    let (net, persister) = (Network::new(6, Latency::None), Persister::new());
+    let (net, persister) = (Network::new(6, Latency::None), Storage::in_memory());
     let peers = vec![net.make_end("alone").client()];
     let server = KvServer::on_storage(peers, 0, persister.clone(), None);
     let put = Command::Put { key: "k".into(), value: "v".into() };

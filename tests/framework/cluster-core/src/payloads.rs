@@ -49,7 +49,7 @@ impl PayloadRecorder {
     /// Creates the recorder for one group, or returns `None` if the run does not record payloads.
     /// Runs with simulated disks record none, because reading such a disk would change the run.
     pub(crate) fn new(sim: &Sim, referee: &RefereeHandle, prefix: &str) -> Option<Self> {
-        (sim.records_payloads() && !cfg!(feature = "disk")).then(|| PayloadRecorder {
+        (sim.records_payloads() && !crate::has_disks()).then(|| PayloadRecorder {
             sim: sim.clone(),
             referee: referee.clone(),
             prefix: prefix.to_owned(),

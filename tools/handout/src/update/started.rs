@@ -12,8 +12,9 @@ use crate::{
 
 /// Provided code of the guided labs before release 8f9fa17e that no longer compiles, with its file.
 /// The archive cannot show a lab's age, because each update replaces it.
-const UNSUPPORTED_CODE: [(Lab, &str, &str); 2] = [
+const UNSUPPORTED_CODE: [(Lab, &str, &str); 3] = [
     (Lab::MAPREDUCE, "src/real_jobs/contents.rs", "plain_text::decode_part"),
+    (Lab::RAFT, "src/node.rs", "persister.flushed()"),
     (Lab::SHARDKV, "src/machine.rs", "fn call(command: &Command) -> Option<(ClientId, Serial)>"),
 ];
 

@@ -8,8 +8,8 @@ use crate::{
     request::{MakeInvocation, format_option},
 };
 
-/// The cargo flag that enables TCP and disks in the libraries of the labs' workspace.
-pub(super) const LIBRARY_FEATURES_FLAG: &str = "--features=labrpc/tcp,raft-storage/faults";
+/// The cargo flag that enables TCP in the libraries of the labs' workspace.
+pub(super) const LIBRARY_FEATURES_FLAG: &str = "--features=labrpc/tcp";
 
 /// The setting that leaves out the scenarios, whose timing assumes that a save takes no time.
 const WITHOUT_SCENARIOS: &str = "TEST=Test.*";
@@ -72,13 +72,7 @@ pub(crate) fn benchmark_against_etcd(request: &MakeInvocation) -> Result {
 pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
     let labs = BuildConfiguration::without_replacements(request)?;
     let real = BuildConfiguration::of_real_programs(request)?;
-    let libraries = [
-        "--package=labrpc",
-        "--package=raft-storage",
-        LIBRARY_FEATURES_FLAG,
-        "--lib",
-        "--test=tcp",
-    ];
+    let libraries = ["--package=labrpc", LIBRARY_FEATURES_FLAG, "--lib", "--test=tcp"];
     let tests = |option: &str| {
         [(&labs, &libraries[..]), (&real, &["--workspace"])].map(|(build, flags)| {
             let mut cargo = build.cargo_command("test");
@@ -106,10 +100,8 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
 
 /// Implements `make test-disk`: tests the on-disk storage, and Raft on it.
 pub(crate) fn test_disk(request: &MakeInvocation) -> Result {
-    let mut storage = BuildConfiguration::without_replacements(request)?.cargo_command("test");
-    storage.args(["--package=raft-storage", "--features=faults", "--", "--quiet"]).run()?;
-    let mut raft = BuildConfiguration::of_real_programs(request)?.cargo_command("test");
-    raft.args(["--package=raft-durable", "--", "--quiet"]).replace_process()
+    let mut cargo = BuildConfiguration::of_real_programs(request)?.cargo_command("test");
+    cargo.args(["--package=raft-disk", "--package=raft-durable", "--", "--quiet"]).replace_process()
 }
 
 /// Implements `make check-disks`: runs the labs' tests on simulated disks.

@@ -22,6 +22,7 @@ type Config = kvraft_tests::Harness<Store>;
 type Client = kvraft_tests::Client<Store>;
 
 fn main() -> ExitCode {
+    disk_suites::use_simulated_disks();
     kvraft_tests::register(&Store);
     simulator::suite_main([&kvraft_tests::cases(), redis::CASES, &inside::cases()].concat())
 }

@@ -17,7 +17,7 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
-use raft::Persister;
+use raft_disk::Storage;
 use server_process::{CLUSTER, founding::found_group};
 use shardctrler::{Clerk, Gid};
 use tokio::{
@@ -216,7 +216,7 @@ fn move_data_out_of_target() -> anyhow::Result<()> {
         }
         let (old, new) = (from.display(), to.display());
         let is_in_use =
-            fs::read_dir(&from)?.flatten().any(|server| Persister::is_in_use(&server.path()));
+            fs::read_dir(&from)?.flatten().any(|server| Storage::is_in_use(&server.path()));
         anyhow::ensure!(
             !is_in_use,
             "stop the servers that use {old}, so that it can move to {new}"

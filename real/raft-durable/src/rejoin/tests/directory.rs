@@ -6,15 +6,16 @@ use std::{fs, path::Path};
 
 use bytes::Bytes;
 use labgob::Tag;
-use raft::{Persister, persister::Change};
+use raft::persister::Change;
+use raft_disk::Storage;
 
 use super::super::{
     note::Note,
     record::{Membership, Record},
 };
 
-fn open_replaceable_storage(directory: &Path) -> Result<Persister, raft::persister::OpenError> {
-    Persister::open(directory, "server").map(Persister::replaceable)
+fn open_replaceable_storage(directory: &Path) -> Result<Storage, raft_disk::OpenError> {
+    Storage::open(directory, "server").map(Storage::replaceable)
 }
 
 #[tokio::test]

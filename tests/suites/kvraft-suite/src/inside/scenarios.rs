@@ -33,7 +33,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Error: duplicates are detected in the handler, or requests are not identified by client and
 /// serial number.
 pub(super) async fn duplicate_in_flight(sim: Sim) {
-    if cluster::HAS_DISKS {
+    if cluster::has_disks() {
         sim.skip("a real server lets a duplicate share the log entry of the original");
     }
     let cfg = Config::new(&sim, Settings::new(5, Reliable)).begin_with_test_title();

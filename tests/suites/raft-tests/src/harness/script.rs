@@ -42,7 +42,7 @@ impl Config {
     /// Starts servers whose services require exact order, and take no snapshots by themselves.
     /// Skips the test unless messages and saves take the time that the scripts assume.
     pub(crate) fn for_script(sim: &Sim, servers: usize) -> Config {
-        if sim.clock() == Clock::Real || cluster_core::HAS_DISKS {
+        if sim.clock() == Clock::Real || cluster_core::has_disks() {
             sim.skip("this test times single messages, so it needs the virtual clock and no disks");
         }
         let never = |_| ServiceTiming { interval: Index::MAX, ..ServiceTiming::OFFICIAL };
