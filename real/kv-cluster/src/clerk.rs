@@ -11,7 +11,7 @@ use std::{
 };
 
 use labrpc::idle_timeout;
-use redis_front_end::limits::LARGE_DATA_THRESHOLD_BYTES;
+use large_data::LARGE_DATA_THRESHOLD_BYTES;
 use shardkv::{MakeEnd, Owners, ServerRpcClient, answer_of_group, key2shard};
 use tarpc::{client::RpcError, context};
 use tokio::{

@@ -6,6 +6,7 @@ mod tests;
 use kvraft::StateMachine;
 use kvraft_durable::{DurableMachine, DurableServer, Growth};
 use labgob::{DecodeError, Decoder, Tag};
+use redis_front_end::Frame;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -133,5 +134,11 @@ impl DurableMachine for Kv {
 
     fn discardable_reply(output: &mut String) -> Option<&mut String> {
         Some(output)
+    }
+
+    fn discarded_reply() -> String {
+        let mut reply = String::new();
+        Frame::discarded().write(&mut reply);
+        reply
     }
 }

@@ -58,10 +58,17 @@ pub trait DurableMachine: StateMachine<Output: Sync> + Sized {
         0
     }
 
-    /// Returns the text of an output that a server may replace with an error of Redis, in order to
-    /// limit the size of the session table. By default, no output is replaced.
+    /// Returns the text of an output that a server may replace with
+    /// [`discarded_reply`](Self::discarded_reply), in order to limit the size of the session table.
+    /// By default, no output is replaced.
     fn discardable_reply(_output: &mut Self::Output) -> Option<&mut String> {
         None
+    }
+
+    /// Returns the short text that a retry gets in place of a discarded reply. A client must be able
+    /// to tell this text from every real reply.
+    fn discarded_reply() -> String {
+        "the command was executed, but its reply has been discarded".into()
     }
 
     // --- Only a state machine that contains session tables implements the following methods. ---
@@ -117,6 +124,10 @@ impl<S: DurableMachine> DurableMachine for ExactlyOnce<S> {
 
     fn refusal(Request { client, serial, command }: Self::Command) -> Option<Self::Command> {
         Some(Request { client, serial, command: S::refusal(command)? })
+    }
+
+    fn discarded_reply() -> String {
+        S::discarded_reply()
     }
 
     fn sessions_type() -> Option<&'static str> {

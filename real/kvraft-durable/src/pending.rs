@@ -7,8 +7,8 @@ use kvraft::{
     rsm::AnswerReceiver,
     session::{ClientId, Serial},
 };
+use large_data::LARGE_DATA_THRESHOLD_BYTES;
 use raft::{Index, Term};
-use redis_front_end::limits::LARGE_DATA_THRESHOLD_BYTES;
 
 use crate::Call;
 

@@ -7,8 +7,6 @@
 
 use std::{cmp::Reverse, collections::HashMap};
 
-use redis_front_end::Frame;
-
 use crate::{Call, DurableMachine};
 
 /// Replies of up to this size are kept, because the error would not be much shorter.
@@ -37,7 +35,7 @@ impl ReplySweeper {
     }
 
     /// Keeps the newest long replies that fit into a store of `bytes_max`, and discards the rest.
-    pub(crate) fn sweep(&mut self, machine: &mut impl DurableMachine, bytes_max: Option<usize>) {
+    pub(crate) fn sweep<S: DurableMachine>(&mut self, machine: &mut S, bytes_max: Option<usize>) {
         let Some(limit) = bytes_max else { return };
         let free = limit.saturating_sub(machine.bytes().unwrap_or_default());
         let mut budget = free.min(limit / LIMIT_DIVISOR).max(BUDGET_BYTES_MIN);
@@ -54,8 +52,7 @@ impl ReplySweeper {
                 budget = left;
                 self.first_seen.insert(call, first_seen(call));
             } else {
-                *reply = String::new();
-                Frame::discarded().write(reply);
+                *reply = S::discarded_reply();
             }
         }
     }
@@ -84,9 +81,8 @@ mod tests {
             kv.parts_mut().1.remember(client, 1, Some("x".repeat(BUDGET_BYTES_MIN)));
             sweeper.sweep(&mut kv, Some(LIMIT));
         }
-        let discarded = |kv: &mut _| {
-            [0, 1, 2].map(|client| put(kv, client, "again".into()).contains("UNCERTAIN"))
-        };
+        let discarded =
+            |kv: &mut _| [0, 1, 2].map(|client| put(kv, client, "again".into()) == "discarded");
         assert_eq!(discarded(&mut kv), [true, false, false]);
         assert_eq!(kv.machine(), &Kv::default());
         put(&mut kv, 3, "x".repeat(LIMIT));

@@ -23,10 +23,10 @@ use kvraft::{
     type_checks::{WriteSnapshot, restore_or_panic},
 };
 use labgob::{DecodeError, Decoder, Tag};
+use large_data::block_if_large;
 use raft::{ApplyMsg, ApplyReceiver, Index, RaftEnd, ServerId, apply_channel};
 use raft_disk::Storage;
 use raft_durable::DurableRaft;
-use redis_front_end::block_if_large;
 use tokio::{
     sync::watch,
     task::{JoinError, JoinHandle},

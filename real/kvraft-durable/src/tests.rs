@@ -14,9 +14,9 @@ use kvraft::{
 };
 use labgob::{DecodeError, Decoder, ENCODED_BYTES_MAX};
 use labrpc::{Latency, Network};
+use large_data::LARGE_DATA_THRESHOLD_BYTES;
 use raft::{Index, install_snapshot::InstallSnapshotArgs};
 use raft_disk::Storage;
-use redis_front_end::limits::LARGE_DATA_THRESHOLD_BYTES;
 use tempfile::TempDir;
 use tokio::{runtime::Builder, time::timeout};
 
@@ -33,6 +33,10 @@ impl DurableMachine for Kv {
 
     fn discardable_reply(output: &mut String) -> Option<&mut String> {
         Some(output)
+    }
+
+    fn discarded_reply() -> String {
+        "discarded".into()
     }
 }
 

@@ -13,11 +13,12 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
+use large_data::block_if_large;
 use tokio::sync::{Semaphore, watch};
 
 use crate::{
-    Batch, Frame, Step, Store, block_if_large, deadline::Deadline,
-    limits::PIPELINED_REPLY_BYTES_MAX, retry_order::RetryOrder,
+    Batch, Frame, Step, Store, deadline::Deadline, limits::PIPELINED_REPLY_BYTES_MAX,
+    retry_order::RetryOrder,
 };
 
 /// The reply when it is unknown whether a write was executed. Unlike `TRYAGAIN`, this code does not

@@ -14,13 +14,14 @@ use std::{
 
 use bytes::{Bytes, BytesMut};
 use futures::future::{MaybeDone, maybe_done, select};
+use large_data::block_if_large;
 use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadHalf, WriteHalf, split},
     sync::RwLockReadGuard,
 };
 
 use crate::{
-    Frame, Store, block_if_large,
+    Frame, Store,
     client::Client,
     deadline::{Arrival, ConnectionClock},
     dispatcher::{CommandFuture, Dispatcher, LocalOrderingKey, Reply},

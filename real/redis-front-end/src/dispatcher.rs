@@ -14,6 +14,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use large_data::LARGE_DATA_THRESHOLD_BYTES;
 use tokio::{sync::RwLock, time::Instant};
 
 use crate::{
@@ -22,7 +23,7 @@ use crate::{
     client::{Client, CommandAction, QueuedCommand},
     cluster,
     deadline::{Arrival, Deadline},
-    limits::{LARGE_DATA_THRESHOLD_BYTES, STORE_FULL},
+    limits::STORE_FULL,
     parse,
     queue::WaitingCommand,
     retry_order::RetryOrder,

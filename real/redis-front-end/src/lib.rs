@@ -51,21 +51,6 @@ pub use dispatcher::{ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock};
 pub use frame::{ErrorReply, Frame};
 pub use step::{Batch, Condition, Step};
 pub use store::{Group, LocalServer, NodeStatus, Store, Term};
-use tokio::{
-    runtime::{Handle, RuntimeFlavor},
-    task::block_in_place,
-};
 
 /// The reply to a client that exceeds the connection limit.
 pub const TOO_MANY_CLIENTS: &str = "-ERR max number of clients reached\r\n";
-
-/// Calls `work`, which processes `bytes` bytes. If that is enough data to keep the thread busy for
-/// a while, the runtime first moves this thread's other tasks to another thread.
-pub fn block_if_large<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
-    if bytes < limits::LARGE_DATA_THRESHOLD_BYTES
-        || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread
-    {
-        return work();
-    }
-    block_in_place(work)
-}

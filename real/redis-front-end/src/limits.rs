@@ -7,9 +7,6 @@ pub const COMMAND_BYTES_MAX: usize = 32 << 20;
 /// memory.
 pub const ARGUMENTS_MAX: usize = 1 << 20;
 
-/// Data of at least this size can keep a thread or a connection busy for a while.
-pub const LARGE_DATA_THRESHOLD_BYTES: usize = 256 << 10;
-
 // The state machine enforces the next three limits. Changing one would make it replay old logs
 // differently, so such a change needs a new kind of step.
 

@@ -132,6 +132,10 @@ impl DurableMachine for GroupMachine {
         self.stored_shards().map(Shard::session_bytes).sum()
     }
 
+    fn discarded_reply() -> String {
+        Shard::discarded_reply()
+    }
+
     fn stored_replies(&mut self) -> Vec<(Call, &mut String)> {
         let ShardKv { shards, departures, .. } = &mut self.lab;
         let owned = shards.iter_mut().filter_map(|status| match status {
@@ -161,7 +165,16 @@ impl DurableMachine for GroupMachine {
 
 #[cfg(test)]
 mod tests {
+    use redis_front_end::Frame;
+
     use super::*;
+
+    /// The Redis front end recognises this reply, also in the snapshot of an earlier release.
+    #[test]
+    fn a_discarded_reply_is_the_error_of_the_front_end() {
+        let reply = GroupMachine::discarded_reply();
+        assert_eq!(Frame::read(&mut &*reply), Some(Frame::discarded()));
+    }
 
     fn reconfigure(group: &mut GroupMachine, num: u64, gid: Gid) {
         let groups = [1, 2].map(|gid| (gid, vec![gid.to_string()])).into();
