@@ -48,12 +48,13 @@ fn drop_unreadable_outputs<S: StateMachine>(machine: &mut ExactlyOnce<S>) {
 }
 
 /// Writes a snapshot into the empty buffer `out`, without the outputs that could not be read back.
-pub fn write_snapshot<S: StateMachine>(machine: &mut ExactlyOnce<S>, out: &mut Vec<u8>) {
+pub(crate) fn write_snapshot<S: StateMachine>(machine: &mut ExactlyOnce<S>, out: &mut Vec<u8>) {
     drop_unreadable_outputs(machine);
     machine.snapshot(out);
 }
 
-/// Like [`write_snapshot`], but also restores the snapshot on trial if it is small.
+/// Writes a snapshot into the empty buffer `out`, without the outputs that could not be read back,
+/// and restores it on trial if it is small.
 ///
 /// # Panics
 /// Panics if the trial fails.

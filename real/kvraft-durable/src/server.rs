@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kvraft::{
     service::{Reply, SERVICE_NAME, reply_from_output},
     session::{ExactlyOnce, Request},
-    type_checks::{write_snapshot, write_snapshot_with_trial},
+    type_checks::write_snapshot_with_trial,
 };
 use labrpc::Service;
 use raft::{RaftEnd, ServerId};
@@ -68,20 +68,6 @@ impl<S: DurableMachine + Default> DurableServer<S> {
 }
 
 impl<S: DurableMachine> DurableServer<S> {
-    /// Like [`kvraft::Server::start_with`], for any storage.
-    pub fn on_storage_with(
-        peers: Vec<RaftEnd>,
-        me: ServerId,
-        persister: impl Into<Storage>,
-        log_bytes_max: Option<usize>,
-        machine: S,
-    ) -> Self {
-        let (machine, write) = (ExactlyOnce::new(machine), write_snapshot);
-        let rsm =
-            DurableRsm::with_snapshot_writer(peers, me, persister, log_bytes_max, machine, write);
-        DurableServer { rsm }
-    }
-
     /// Returns the replicated state machine.
     pub fn rsm(&self) -> &DurableRsm<ExactlyOnce<S>> {
         &self.rsm
