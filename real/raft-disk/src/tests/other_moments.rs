@@ -81,15 +81,18 @@ async fn storage_fails_when_its_log_is_deleted() {
     }
 }
 
+/// The bytes of a file, which its handles share.
+type SharedBytes = Arc<std::sync::Mutex<Vec<u8>>>;
+
 /// A directory on a file system that reuses every inode. Its clock is a counter.
 #[derive(Default)]
 struct ReusingFolder {
-    files: BTreeMap<String, (Arc<std::sync::Mutex<Vec<u8>>>, i64)>,
+    files: BTreeMap<String, (SharedBytes, i64)>,
     now: i64,
     has_birth_times: bool,
 }
 
-impl File for Arc<std::sync::Mutex<Vec<u8>>> {
+impl File for SharedBytes {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<()> {
         self.lock().expect("no panic").extend(bytes);
         Ok(())
