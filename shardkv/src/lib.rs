@@ -32,7 +32,8 @@
 //!            └──── another group's now (the data waits in `departures`) ───────────────────┘
 //! ```
 //!
-//! A shard that has lost its owner while it was `Arriving` becomes `Parked` when it is installed.
+//! The bottom arrow starts at `Arriving`, `Serving` and `Parked`. A shard that has lost its owner
+//! while it was `Arriving` becomes `Parked` when it is installed.
 //!
 //! # One shard transfer
 //!

@@ -9,14 +9,14 @@ use tokio::task::JoinSet;
 
 use crate::{directory::ServerRpcClient, handover::HandOver, machine::Command, shared::Shared};
 
-/// How often to check for unfinished transfers. Only a new leader needs this polling, to find the
-/// transfers that the previous leader left behind.
+/// How often to check for unfinished transfers. Even with `Shared::reconfigured`, a new leader must
+/// poll to find the transfers that the previous leader left behind.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Shared {
     // lab: 4B
-    /// Runs all incoming transfers while this server is the leader. Each transfer has its own task,
-    /// so that a dead group delays only its own shards.
+    /// Runs all incoming transfers while this server is the leader and `has_caught_up`. Each
+    /// transfer has its own task, so that a dead group delays only its own shards.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();

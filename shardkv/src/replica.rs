@@ -10,8 +10,8 @@ use shardctrler::ConfigNum;
 use crate::{Arrival, Command, HandOver, Output, ShardKv};
 
 /// One server's copy of the state of its group, and the log through which that state changes. In
-/// this lab it is always the server's `Rsm<ShardKv>`. The tasks need no keys or values, so they also
-/// work for a server that stores other data.
+/// this lab, read `self.replica` as your `Rsm<ShardKv>`. The trait lets the real servers run the
+/// same tasks on their own data.
 pub trait Replica: Send + Sync {
     /// Returns the underlying Raft server.
     fn raft(&self) -> &Raft;

@@ -16,9 +16,9 @@ pub enum Refusal {
     /// This server is not the leader, so try another server of the group. The request may
     /// nevertheless be executed.
     WrongLeader,
-    /// This server has not applied the transfer's configuration yet, or has not yet received the
-    /// shard that it is asked to send. A clerk gets this reply from a new group that is still
-    /// replaying old configurations.
+    /// This server has been killed, has not applied the transfer's configuration yet, or does not
+    /// have the shard that it is asked to send. A clerk gets this reply from a leader that has not
+    /// caught up with the controller yet.
     NotReady,
 }
 
@@ -39,7 +39,7 @@ pub trait ShardKvService {
 pub type ServerEnd = ClientEnd<ShardKvServiceRequest, ShardKvServiceResponse>;
 
 impl ShardKvServiceClient<ServerEnd> {
-    /// Returns the untyped endpoint of the server.
+    /// Returns the untyped endpoint of the server. The lab does not need it.
     pub fn end(&self) -> &labrpc::End {
         self.0.untyped()
     }

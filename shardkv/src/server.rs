@@ -70,8 +70,8 @@ impl ShardKvService for ShardKvServer {
     /// catch up (`Shared::check_caught_up`).
     async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
         self.shared.check_caught_up()?;
-        // Ownership is checked when the request is applied. A check here would be useless, because
-        // the shard can move between now and then.
+        // Ownership is checked when the request is applied. A check here would not be enough,
+        // because the shard can move between now and then.
         reply_from_output(self.rsm.submit(Command::Client(request)).await)
     }
 

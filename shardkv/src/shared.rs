@@ -81,14 +81,16 @@ impl Shared {
     /// take over while the controller is down.
     pub(crate) async fn learn_catch_up_target(&self, controller: &mut shardctrler::Clerk) {
         // If a whole cluster is starting, the controller needs as long as we do to elect a leader.
-        while self.replica.raft().get_state().0 == 0 {
+        let term = || self.replica.raft().get_state().0;
+        while term() == 0 {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         let newest = controller.newest().await.num;
         self.catch_up_target.get_or_init(|| newest);
     }
 
-    /// Returns whether this group is past all configurations that may have meant other servers.
+    /// Returns false while a new or restarted server may still be replaying old configurations.
+    /// No official test depends on it, and you need not understand the reason that follows.
     ///
     /// A gid can join again on new servers. They replay the configurations from the start, and
     /// meanwhile seem to own shards whose data the old servers had. A write that they accepted then
