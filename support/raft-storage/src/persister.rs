@@ -24,7 +24,8 @@ pub use backing::Backing;
 ///
 /// The Raft state can be saved as a whole, as in the course ([`Persister::save_raft_state`]), or as
 /// a head and numbered records ([`Persister::save`]). The second form writes only new records, so
-/// the cost of a save does not grow with the log. Both forms count towards the reported sizes.
+/// the cost of a save does not grow with the log. Both forms count towards the reported sizes. In
+/// a design of your own, start with the first form.
 #[derive(Clone, Debug, Default)]
 pub struct Persister {
     stored: Arc<Mutex<StoredData>>,
@@ -71,7 +72,8 @@ impl<T> fmt::Debug for SaveCallback<T> {
     }
 }
 
-/// One atomic change of the storage.
+/// One atomic change of the storage. For example, if the records 1 to 5 are stored, `keep: 1..4`
+/// drops 4 and 5, and `append` then starts at 4. `keep: 8..8` drops all, and appends from 8.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Change {
     /// The new head.
@@ -88,80 +90,9 @@ pub struct Change {
 static INCARNATIONS: AtomicU64 = AtomicU64::new(0);
 
 impl Persister {
-    /// Returns a new number for each start of a server. Traces use the number to tell a restarted
-    /// server from its crashed predecessor, whose tasks may still write to the trace.
-    pub fn next_incarnation() -> u64 {
-        INCARNATIONS.fetch_add(1, Ordering::Relaxed) + 1
-    }
-
     /// Creates empty storage.
     pub fn new() -> Self {
         Self::default()
-    }
-
-    /// Creates storage that holds the given snapshot and Raft state. See [`RaftState`] for the
-    /// meaning of the other arguments.
-    pub fn holding(head: Bytes, first: u64, records: Vec<Bytes>, snapshot: Bytes) -> Self {
-        let persister = Self::new();
-        let change = Change { head, keep: first..first, append: records, snapshot: Some(snapshot) };
-        persister.lock().apply(&change);
-        persister
-    }
-
-    /// Returns an independent copy without a listener. Saves to either storage do not affect the
-    /// other.
-    #[must_use]
-    pub fn copy(&self) -> Self {
-        let stored = StoredData { watcher: None, listener: None, ..self.lock().clone() };
-        let memory = Persister { stored: Arc::new(Mutex::new(stored)), backing: None };
-        match &self.backing {
-            Some(backing) => backing.copy(memory),
-            None => memory,
-        }
-    }
-
-    /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the
-    /// server between two saves. The server may hold its locks, so `watcher` must not call it.
-    pub fn watch(&self, watcher: impl Fn(&Persister) + Send + Sync + 'static) {
-        self.lock().watcher = Some(SaveCallback(Arc::new(watcher)));
-    }
-
-    /// Registers `listener`, which is called with each change before any watcher. This is for a
-    /// server that runs in a separate process from its storage. The listener must not use this
-    /// storage.
-    pub fn listen(&self, listener: impl Fn(&Change) + Send + Sync + 'static) {
-        self.lock().listener = Some(SaveCallback(Arc::new(listener)));
-    }
-
-    /// Saves one change atomically. The change survives a crash once this method has returned.
-    ///
-    /// # Panics
-    /// If the change would leave a gap in the numbering of the records.
-    pub fn save(&self, change: Change) {
-        self.store_and_notify(change);
-        if let Some(backing) = &self.backing {
-            backing.block_until_durable();
-        }
-    }
-
-    /// Applies a change, and reports it to the listener, the backing and the watcher.
-    fn store_and_notify(&self, change: Change) {
-        let watcher = {
-            let mut stored = self.lock();
-            stored.saves += 1;
-            stored.apply(&change);
-            if let Some(SaveCallback(notify)) = &stored.listener {
-                notify(&change);
-            }
-            if let Some(backing) = &self.backing {
-                backing.record(change);
-            }
-            stored.watcher.clone()
-        };
-        // The lock is released first, because the watcher may read the storage.
-        if let Some(SaveCallback(notify)) = watcher {
-            notify(self);
-        }
     }
 
     /// Saves the Raft state as one byte string, and leaves the snapshot as it is.
@@ -173,6 +104,17 @@ impl Persister {
     pub fn save_state_and_snapshot(&self, state: &[u8], snapshot: &[u8]) {
         let snapshot = Some(Bytes::copy_from_slice(snapshot));
         self.save(Change { head: Bytes::copy_from_slice(state), snapshot, ..Change::default() });
+    }
+
+    /// Saves one change atomically. The change survives a crash once this method has returned.
+    ///
+    /// # Panics
+    /// If the change would leave a gap in the numbering of the records.
+    pub fn save(&self, change: Change) {
+        self.store_and_notify(change);
+        if let Some(backing) = &self.backing {
+            backing.block_until_durable();
+        }
     }
 
     /// Returns the Raft state as a head and records.
@@ -203,13 +145,76 @@ impl Persister {
         self.lock().snapshot.len()
     }
 
-    /// Returns the number of saves, including those to the storage that this one was copied from.
-    pub fn saves(&self) -> u64 {
-        self.lock().saves
+    /// Applies a change, and reports it to the listener, the backing and the watcher.
+    fn store_and_notify(&self, change: Change) {
+        let watcher = {
+            let mut stored = self.lock();
+            stored.saves += 1;
+            stored.apply(&change);
+            if let Some(SaveCallback(notify)) = &stored.listener {
+                notify(&change);
+            }
+            if let Some(backing) = &self.backing {
+                backing.record(change);
+            }
+            stored.watcher.clone()
+        };
+        // The lock is released first, because the watcher may read the storage.
+        if let Some(SaveCallback(notify)) = watcher {
+            notify(self);
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, StoredData> {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The methods for tests and tools, which a solution does not need.
+impl Persister {
+    /// Returns a new number for each start of a server. Traces use the number to tell a restarted
+    /// server from its crashed predecessor, whose tasks may still write to the trace.
+    pub fn next_incarnation() -> u64 {
+        INCARNATIONS.fetch_add(1, Ordering::Relaxed) + 1
+    }
+
+    /// Creates storage that holds the given snapshot and Raft state. See [`RaftState`] for the
+    /// meaning of the other arguments.
+    pub fn holding(head: Bytes, first: u64, records: Vec<Bytes>, snapshot: Bytes) -> Self {
+        let persister = Self::new();
+        let change = Change { head, keep: first..first, append: records, snapshot: Some(snapshot) };
+        persister.lock().apply(&change);
+        persister
+    }
+
+    /// Returns an independent copy without a watcher or a listener. Saves to either storage do not
+    /// affect the other.
+    #[must_use]
+    pub fn copy(&self) -> Self {
+        let stored = StoredData { watcher: None, listener: None, ..self.lock().clone() };
+        let memory = Persister { stored: Arc::new(Mutex::new(stored)), backing: None };
+        match &self.backing {
+            Some(backing) => backing.copy(memory),
+            None => memory,
+        }
+    }
+
+    /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the
+    /// server between two saves. The server may hold its locks, so `watcher` must not call it.
+    pub fn watch(&self, watcher: impl Fn(&Persister) + Send + Sync + 'static) {
+        self.lock().watcher = Some(SaveCallback(Arc::new(watcher)));
+    }
+
+    /// Registers `listener`, which is called with each change before any watcher. This is for a
+    /// server that runs in a separate process from its storage. The listener must not use this
+    /// storage.
+    pub fn listen(&self, listener: impl Fn(&Change) + Send + Sync + 'static) {
+        self.lock().listener = Some(SaveCallback(Arc::new(listener)));
+    }
+
+    /// Returns the number of saves, including those to the storage that this one was copied from.
+    pub fn saves(&self) -> u64 {
+        self.lock().saves
     }
 }
 
