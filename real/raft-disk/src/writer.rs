@@ -197,8 +197,7 @@ impl DiskWriterHandle {
         self.wait_until_durable(if sealed { u64::MAX } else { saves }).await;
     }
 
-    /// Waits until the saves so far are durable. Later calls of [`DiskWriterHandle::flushed`] never
-    /// return.
+    /// Waits until the saves so far are durable. Later calls of `wait_until_flushed` never return.
     pub(super) async fn flush_and_stop_acknowledging(&self) {
         let saves = {
             let mut waiting = self.queue.lock();
