@@ -26,7 +26,8 @@ pub(super) const COPIED_LINES_PERCENT_MIN: usize = 50;
 
 /// The sources of the MapReduce for real jobs, which was the reference solution in 4f94beab.
 const MAPREDUCE_JOBS_FOLDER: &str = "real/mapreduce-jobs";
-/// The [`hash_line`] of each line that the handouts of Lab 1 contained in 4f94beab, in hexadecimal.
+/// The [`hash_line`] of the lines that earlier guided handouts gave away, in hexadecimal. They are
+/// those of Lab 1 in 4f94beab, and those of 8f9fa17e that are not in the workspace.
 const FORMER_HANDOUT_LINES: &str = include_str!("former-handout-lines.txt");
 
 /// Like [`line_hashes`], but leaves out the [`FORMER_HANDOUT_LINES`].
@@ -165,6 +166,14 @@ mod tests {
         let theirs = "    let  term = state.current_term; // mine\nlet votes = self.votes.len() + 1;\n}\n// a comment that is long enough\n";
         assert_eq!(student_line_hashes(&files(theirs), &ours).len(), 1);
         assert_eq!(student_line_hashes(&files(theirs), &files(theirs)), [0; 0]);
+    }
+
+    #[test]
+    fn a_line_that_the_guided_lab_4b_of_8f9fa17e_gave_away_does_not_count() {
+        let given = "pub trait Replicated: SourceCalls + Send + Sync + 'static {";
+        let files = Files::from([("shardkv/src/generic.rs".into(), given.into())]);
+        assert!(hash_line(given).is_some());
+        assert_eq!(student_line_hashes(&files, &Files::new()), [0; 0]);
     }
 
     /// The guided handout of 4f94beab had all of `checkpoint.rs`, but no body of the scheduler.
