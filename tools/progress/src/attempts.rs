@@ -37,8 +37,8 @@ impl Outcome {
     }
 }
 
-/// The latest check of a milestone. It decides only how the next failure is worded. Whether a
-/// milestone is reached follows from the records of its tests.
+/// The latest check of a milestone. It decides how the next failure is worded, and stands in for
+/// tests without a record. Otherwise, whether a milestone is reached follows from those records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Attempt {
     /// What the check showed.

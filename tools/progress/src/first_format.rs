@@ -6,7 +6,7 @@
 use std::{fs, path::Path};
 
 use course::Step;
-use milestones::{Milestone, milestones_of};
+use milestones::Milestone;
 
 use crate::folder;
 
@@ -17,8 +17,6 @@ pub(crate) struct FirstFormat {
     pub(crate) has_run: bool,
     /// Whether every official test had passed.
     pub(crate) had_passed: bool,
-    /// The milestones that had been reached.
-    pub(crate) reached: Vec<&'static Milestone>,
 }
 
 impl FirstFormat {
@@ -27,13 +25,9 @@ impl FirstFormat {
         let tests = entries.filter(|it| it.file_name().to_string_lossy().parse::<usize>().is_ok());
         let results: Vec<_> = tests.filter_map(|it| read_result(&it.path())).collect();
         let is_pass = |&(total, passed): &(usize, bool)| passed && total <= results.len();
-        let was_reached = |milestone: &&Milestone| {
-            read_attempt(root, step, milestone).is_some_and(|text| text.starts_with("reached "))
-        };
         Self {
             has_run: !results.is_empty(),
             had_passed: !results.is_empty() && results.iter().all(is_pass),
-            reached: milestones_of(step).iter().filter(was_reached).collect(),
         }
     }
 }

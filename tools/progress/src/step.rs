@@ -6,8 +6,8 @@ use course::Step;
 use milestones::{Milestone, Purpose, Rule, find_test, milestones_of};
 
 use crate::{
-    CodeVersion, TestRecord, attempts::read_skipped, extra_tests_id, first_format::FirstFormat,
-    official_tests_id,
+    Attempt, CodeVersion, Outcome, TestRecord, attempts::read_skipped, extra_tests_id,
+    first_format::FirstFormat, official_tests_id,
 };
 
 /// What is known about a test or a milestone, from worst to best.
@@ -87,6 +87,8 @@ pub struct StepProgress {
     pub skipped: Vec<String>,
     code: Option<CodeVersion>,
     tests: Vec<TestRecord>,
+    /// The milestones that were reached when they were last checked.
+    reached: Vec<&'static Milestone>,
     first_format: FirstFormat,
 }
 
@@ -94,7 +96,11 @@ impl StepProgress {
     /// Reads the results. If `code` is `None`, none of them is current.
     pub fn read(root: &Path, step: &'static Step, code: Option<CodeVersion>) -> Self {
         let (skipped, tests) = (read_skipped(root, step), TestRecord::read_all(root, step));
-        Self { step, skipped, code, tests, first_format: FirstFormat::read(root, step) }
+        let was_reached = |milestone: &&Milestone| {
+            Attempt::read(root, step, milestone).is_some_and(|it| it.outcome == Outcome::Reached)
+        };
+        let reached = milestones_of(step).iter().filter(was_reached).collect();
+        Self { step, skipped, code, tests, reached, first_format: FirstFormat::read(root, step) }
     }
 
     /// Returns the record of a test, if there is one.
@@ -127,7 +133,8 @@ impl StepProgress {
     pub fn standing_of_milestone(&self, milestone: &Milestone) -> Standing {
         let (skipped, required): (Vec<_>, Vec<_>) =
             milestone.rules.iter().partition(|rule| self.is_skipped(rule.id));
-        let without_record = earlier_if(self.first_format.reached.contains(&milestone));
+        // A reached milestone lacks records in format 1, and after an update has added a test.
+        let without_record = earlier_if(self.reached.contains(&milestone));
         let standing = |test: Option<_>| test.map_or(without_record, |test| self.standing_of(test));
         let mut all: Vec<_> = self.records_of(required).into_iter().map(standing).collect();
         if milestone.is_last_of(self.step) {
@@ -227,7 +234,7 @@ impl StepProgress {
     }
 }
 
-/// Returns the standing of a test without a record, given whether it had passed in format 1.
+/// Returns the standing of a test without a record, given whether earlier results stand in for it.
 fn earlier_if(had_passed: bool) -> Standing {
     if had_passed { Standing::PassedEarlier } else { Standing::Open }
 }

@@ -161,6 +161,17 @@ fn records_of_format_2_are_read_and_those_of_removed_tests_are_dropped() {
 }
 
 #[test]
+fn a_test_that_an_update_adds_leaves_its_milestone_reached_with_earlier_code() {
+    let (workspace, (milestone, _, test)) = (Workspace::new(true), rule_of_milestone(0));
+    workspace.expect(0, "next 2A");
+    let record = workspace.root().join(format!(".progress/2022-2A/2A-{test}.test"));
+    fs::remove_file(record).expect("the test has a record");
+    assert_eq!(workspace.progress().standing_of_milestone(milestone), Standing::PassedEarlier);
+    workspace.expect(0, "next 2A");
+    assert_eq!(workspace.progress().standing_of_milestone(milestone), Standing::Passes);
+}
+
+#[test]
 fn damaged_files_are_ignored() {
     let (workspace, test) = (Workspace::new(true), rule_of_milestone(0).2);
     let folder = ".progress/2022-2A";
