@@ -405,9 +405,9 @@ pub(crate) const LOG: &[Milestone] = &[
     },
     Milestone {
         title: "Replication is quick and economical",
-        task: "Send each new entry at once, but let commands that arrive meanwhile travel \
-               together. Retry at once after a rejection. Make `start` and `get_state` safe to \
-               call from several threads.",
+        task: "Send each new entry at once, but stay within the tests' limits on RPCs and bytes. \
+               Repair fifty conflicting entries within ten seconds. Make `start` and `get_state` \
+               safe to call from several threads.",
         section: "the-official-tests",
         rules: &[
             Rule {
@@ -427,6 +427,13 @@ pub(crate) const LOG: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "`start` and `get_state` are each one atomic step.",
                 tests: &["TestPreemptedStart", "TestPreemptedGetState"],
+            },
+            Rule {
+                id: "quick-commit",
+                purpose: Purpose::NextLabTests,
+                statement: "The leader delivers a command within 33 ms on average, so it cannot \
+                            wait for the next heartbeat to send it.",
+                tests: &["TestQuickCommit"],
             },
         ],
     },

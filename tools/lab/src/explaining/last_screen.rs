@@ -12,7 +12,7 @@ use crate::{
     explaining::failure::{Findings, Report, replay_command_for_outcome},
     next::{
         self,
-        requirements::{ignores_advice, is_official, position_of_rule},
+        requirements::{breaks_unneeded_rule, is_official, position_of_rule},
     },
     running::{
         plan::{Job, Plan},
@@ -158,9 +158,8 @@ impl FailedRuns {
     /// diagnosis, returns a failure whose diagnosis names a cause instead, or else the first that
     /// has a diagnosis.
     async fn choose(mut self, session: &JobContext) -> Option<(Job, JobOutcome, Findings)> {
-        // Advice that is not followed explains no other failure.
-        if !self.0.iter().all(|(job, run)| ignores_advice(&job.case, run)) {
-            self.0.retain(|(job, run)| !ignores_advice(&job.case, run));
+        if !self.0.iter().all(|(job, run)| breaks_unneeded_rule(&job.case, run)) {
+            self.0.retain(|(job, run)| !breaks_unneeded_rule(&job.case, run));
         }
         if let Some(run) = self.failed_rule(&session.plan).await {
             self.0 = vec![run];

@@ -36,7 +36,7 @@ use runner::{
 pub(crate) use self::screen::describe_broken_rule;
 use self::{
     check::{Checker, Scope, Unmet},
-    requirements::Place,
+    requirements::{Place, breaks_unneeded_rule},
 };
 use crate::{
     cli::NextArgs,
@@ -206,7 +206,7 @@ async fn trace_failure(unmet: &mut Unmet) -> io::Result<()> {
 }
 
 /// Checks the rules of the steps up to the one that contains the official test `failed`, and
-/// returns the first run of an extra test that fails. This is for `lab test`.
+/// returns the first failed run of an extra test that may explain it. This is for `lab test`.
 pub(super) async fn first_failed_rule(plan: &Plan, failed: &TestCase) -> Option<(Job, JobOutcome)> {
     let lab = lab_of_part(failed.part);
     let last = lab.steps().position(|step| step.contains_test(failed.part, failed.name))?;
@@ -214,7 +214,9 @@ pub(super) async fn first_failed_rule(plan: &Plan, failed: &TestCase) -> Option<
     let mut checker = Checker::new(SavedResults::open(lab), &steps, plan.seed, Some(plan.jobs));
     for place in Place::all(&steps) {
         // If a rule cannot be checked, the official test's own failure is explained instead.
-        if let Some(Unmet { job, run, .. }) = checker.check(place, Scope::ExtraTests).await.ok()? {
+        if let Some(Unmet { job, run, .. }) = checker.check(place, Scope::ExtraTests).await.ok()?
+            && !breaks_unneeded_rule(&job.case, &run)
+        {
             return Some((job, run));
         }
     }

@@ -156,10 +156,15 @@ pub(super) fn broken_rule(case: &TestCase, run: &JobOutcome) -> Option<(Place, &
     found.filter(|_| !run.is_framework_or_machine_fault())
 }
 
-/// Returns whether a run of an extra test has failed only because the code does not follow advice.
-pub(crate) fn ignores_advice(case: &TestCase, run: &JobOutcome) -> bool {
-    !is_official(case)
-        && broken_rule(case, run).is_some_and(|(_, rule)| rule.purpose == Purpose::Advice)
+/// Returns the purpose of the rule that a run of an extra test has proved broken.
+fn purpose_of_broken_rule(case: &TestCase, run: &JobOutcome) -> Option<Purpose> {
+    broken_rule(case, run).filter(|_| !is_official(case)).map(|(_, rule)| rule.purpose)
+}
+
+/// Returns whether a run has broken a rule that its own lab does not need, so that it cannot
+/// explain the failure of another test.
+pub(crate) fn breaks_unneeded_rule(case: &TestCase, run: &JobOutcome) -> bool {
+    matches!(purpose_of_broken_rule(case, run), Some(Purpose::Advice | Purpose::NextLabTests))
 }
 
 /// Returns whether a failed run is only reported, and holds nobody back.
@@ -170,5 +175,5 @@ pub(crate) fn is_tolerated(case: &TestCase, run: &JobOutcome) -> bool {
     let may_be_slow = run.record.judgement == Judgement::MissedDeadline
         && !is_official(case)
         && position_of_rule(case).is_none();
-    may_be_slow || ignores_advice(case, run)
+    may_be_slow || purpose_of_broken_rule(case, run) == Some(Purpose::Advice)
 }

@@ -194,10 +194,13 @@ pub(super) fn one_line(Place { step, index, milestone }: Place) -> String {
 pub(crate) fn describe_broken_rule(case: &TestCase, run: &JobOutcome) -> String {
     let Some((place, rule)) = broken_rule(case, run) else { return String::new() };
     let label = match rule.purpose {
-        Purpose::Advice => "    advice that is not followed: ",
-        _ => "    broken rule: ",
+        Purpose::Advice => "    advice that is not followed: ".to_owned(),
+        Purpose::NextLabTests => {
+            format!("    broken rule, which only {} demands: ", next_lab(place))
+        }
+        _ => "    broken rule: ".to_owned(),
     };
-    wrap(rule.statement, label, "        ", TERMINAL_COLUMNS)
+    wrap(rule.statement, &label, "        ", TERMINAL_COLUMNS)
         + &format!("    read: {}\n", section(place))
 }
 
@@ -309,7 +312,7 @@ pub(super) fn failed_check_in_brief(unmet: &Unmet) -> String {
 /// Names the rule that a run has proved broken. Without such a rule, says what has happened.
 fn heading(unmet: &Unmet) -> String {
     let test = unmet.job.case.name;
-    let Some((_, Rule { id, purpose, statement, .. })) = unmet.broken_rule() else {
+    let Some((place, Rule { id, purpose, statement, .. })) = unmet.broken_rule() else {
         return match unmet.run.record.failure.as_ref().map(|failure| failure.kind) {
             Some(FailureKind::Panic) => format!("The code panics in the test `{test}`:\n"),
             Some(FailureKind::Hang | FailureKind::Deadlock) => {
@@ -323,9 +326,20 @@ fn heading(unmet: &Unmet) -> String {
         Purpose::Safety => format!("The rule `{id}` is broken. Safety depends on it"),
         Purpose::Progress => format!("The rule `{id}` is broken. Progress depends on it"),
         Purpose::CourseTests => format!("The rule `{id}` is broken. The course demands it"),
+        Purpose::NextLabTests => {
+            let lab = next_lab(place);
+            format!("The rule `{id}` is broken. Only the official tests of {lab} demand it")
+        }
         Purpose::Advice => format!("The advice `{id}` is not followed. You may go on without it"),
     };
     format!("{verdict}:\n{}The test `{test}` shows:\n", wrapped(statement))
+}
+
+/// Names the lab that follows the milestone's lab in its edition, as in `Lab 3`.
+fn next_lab(place: Place) -> String {
+    let lab = place.step.lab();
+    let next = lab.edition.labs().skip_while(|other| *other != lab).nth(1);
+    format!("Lab {}", next.expect("the last lab has no rule for the next one").label())
 }
 
 /// Lists the rules of some milestones that were not checked, and the tolerated failures.

@@ -10,7 +10,7 @@ use std::{collections::BTreeSet, env, fs, path::Path, process::Command, sync::Mu
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use regex_lite::Regex;
 use run_protocol::course::{self, LABS, Lab, Step};
-use test_support::{includes_repetitions, one_of_each_kind, output_to_string};
+use test_support::{assert_contains_all, includes_repetitions, one_of_each_kind, output_to_string};
 
 use crate::{build_lab_program, classic_crates, mapreduce, patch_file, workspace};
 
@@ -200,5 +200,25 @@ fn every_other_design_finishes_its_lab() {
             // A new task is no failure, so only the checklist shows that a milestone is open.
             (status != Some(0) || screen.contains("[>]")).then_some(report)
         });
+    }
+}
+
+/// Such a Raft is too slow for the next lab, but the course accepts it in its own.
+#[test]
+fn a_raft_that_sends_only_with_heartbeats_breaks_only_the_rule_for_the_next_lab() {
+    let is_selected = selected_rule().is_none_or(|id| id == "raft" || id == "quick-commit");
+    let labs = LABS.iter().filter(|lab| is_selected && lab.solution == "raft");
+    for (lab, next_lab) in labs.zip(["Lab 3", "Lab 4"]) {
+        let program = build_lab_program(classic_crates(), lab);
+        let check = |arguments: String| next(&program, &arguments, ("MISTAKE", "quick-commit"));
+        let step = lab.steps().nth(1).expect("the second step is about the log");
+        let year = lab.edition.year();
+        let (_, screen) = check(format!("{year}-{} --milestone the-official-tests", step.name));
+        let verdict = format!("is broken. Only the official tests of {next_lab} demand it");
+        assert_contains_all(&screen, &[&verdict, "--skip=quick-commit"]);
+        if includes_repetitions() {
+            let (_, screen) = check(format!("{} --skip quick-commit --seed 1", lab.name));
+            assert_contains_all(&screen, &["because you skipped", "snapshots: all 5 milestones"]);
+        }
     }
 }

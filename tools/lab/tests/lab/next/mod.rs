@@ -109,6 +109,21 @@ fn advice_is_still_shown_when_its_part_is_finished() {
 }
 
 #[test]
+fn a_rule_for_the_next_lab_holds_its_tick_but_explains_no_official_failure() {
+    let (workspace, slow) = (Workspace::new(false), source("TestQuickCommit2B:*", "fail"));
+    workspace.expect(0, "next 2B");
+    workspace.edit(RAFT, &slow);
+    let verdict = "Only the official tests of Lab 3 demand it";
+    assert_contains_all(&workspace.expect(1, "next 2B"), &["[>] 6. ", verdict]);
+    assert_contains_all(&workspace.expect(0, "test 2B"), &["rule, which only Lab 3 demands: "]);
+    assert_contains_all(&workspace.expect(0, "next 2B --skip=quick-commit"), &["6 is open"]);
+
+    let workspace = Workspace::new(false);
+    workspace.edit(RAFT, &(slow + &source("TestFirst2B:*", "fail")));
+    assert_contains_all(&workspace.expect(1, "test 2B"), &["failure first: TestFirst2B"]);
+}
+
+#[test]
 fn a_skipped_official_test_is_not_called_a_pass() {
     let workspace = Workspace::new(true);
     workspace.edit(RAFT, &source("TestFirst2A:*", "skip"));

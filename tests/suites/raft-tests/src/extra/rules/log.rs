@@ -1,6 +1,9 @@
 //! The checks of the rules of log replication.
 
+use std::time::Duration;
+
 use simulator::{Case, Sim, cases};
+use tokio::time::Instant;
 
 use super::election::NO_TERM_BEGUN;
 use crate::harness::{
@@ -28,6 +31,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "2B" Extra "TestCommitLimit2B" commit_stops_at_request_2b "Test (2B): a heartbeat reaches a conflicting log";
     "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
     "2B" Extra "TestElectableWins2B" electable_server_stands_2b "Test (2B): a refused candidate keeps raising the term";
+    "2B" Extra "TestQuickCommit2B" quick_commit_2b "Test (2B): commands are fast enough for the next lab";
     "2B" Alias "TestCommitWhileBusy2B" busy_service_of_leader_2b "Test (2B): the leader's service is busy";
     "2C" Alias "TestFigure8Scripted2C" old_entry_waits_2b "Test (2C): a new leader inherits an uncommitted entry";
     "2B" Alias "TestCatchesUpAlone2B" followers_deliver_2b "Test (2B): the followers deliver a command";
@@ -560,4 +564,37 @@ pub(super) async fn check_requests_keep_timer(
         }
     }
     cfg.require(false, format!("Server {voter} started no election for three seconds."));
+}
+
+/// Goal: Raft is fast enough for the key/value service. Only that lab's official tests demand this.
+/// Method: the leader gets each command when it has delivered the previous one. The test has the
+/// network and the limit of the service's speed test, which allows 33 s for a thousand commands. It
+/// passes as soon as fifty or more commands have been fast enough on average.
+/// Error: a new entry is sent only with the next heartbeat, or the delivering task polls slowly.
+async fn quick_commit_2b(sim: Sim) {
+    const COMMAND_TIME_MAX: Duration = Duration::from_nanos(33_333_333);
+    let cfg = Config::for_script(&sim, 3);
+    let [leader, ..] = cfg.roles().await;
+    cfg.tell(format!(
+        "Without any fault, leader {leader} got each command when it had delivered the previous one."
+    ));
+    let (start, mut done) = (Instant::now(), 0);
+    while done < 50 || start.elapsed() > done * COMMAND_TIME_MAX {
+        let index = cfg.submit(leader, 101 + u64::from(done));
+        // The usual interval of polling would add to the measured time.
+        for _ in (0..COMMIT_MS).take_while(|_| cfg.applied(leader) < index) {
+            cfg.sleep_ms(1).await;
+        }
+        cfg.require(
+            cfg.applied(leader) >= index,
+            format_args!("It did not deliver entry {index} within two seconds."),
+        );
+        done += 1;
+        let average = (start.elapsed() / done).as_millis();
+        cfg.require_rule(
+            start.elapsed() <= 1000 * COMMAND_TIME_MAX,
+            format_args!("{done} commands took {average} ms on average."),
+        );
+    }
+    cfg.end("");
 }
