@@ -11,7 +11,7 @@ use super::stage::{
     ALL, FILLER_KEY, KEY, LONG_WATCH_TIME, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others,
 };
 use crate::{
-    harness::{Config, Settings},
+    harness::{Client, Config, Settings},
     official::generic::RECOVERY_TIMEOUT,
 };
 
@@ -206,20 +206,42 @@ async fn get_at_old_leader_3a(sim: Sim) {
 
 /// Goal: a handler does not mistake another command at its index for its own.
 /// Method: a leader that is cut off appends a Put, before or after the others commit another
-/// command at that index. The partition then heals at once.
-/// Error: the handler reports success as soon as its index is applied.
+/// command at that index. That command is the same client's previous call, or comes from a client
+/// that has made equally many calls. The partition then heals at once.
+/// Error: the handler reports success as soon as its index is applied, or compares only the client
+/// or only the serial number.
 async fn replaced_entry_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
-    let client = stage.put(&ALL, "first").await;
+    let (mut rival, mut client) = (stage.put(&ALL, "first").await, stage.put(&ALL, "first").await);
+    stage.story.clear();
+    stage.story.add("Two clients each made one Put.");
+    // The followers learn of both commits, so that a new leader needs no entry of its own.
+    sleep(EXECUTION_TIME).await;
     let old = stage.cut_off_leader().await;
+    let put_second = async |client: &mut Client, subject: &str| {
+        stage.cfg.disconnect_client(client.number(), &[old]);
+        let call = format!("{subject} Put({KEY}, \"second\") at those servers");
+        stage.story.complete(&call, client.put(KEY, "second")).await;
+        stage.story.add(format!("{call} returned."));
+        stage.cfg.connect_client(client.number(), &[old]);
+    };
     // An early Put reaches a leader that soon steps down, and a late one precedes a short timeout.
-    let put = if sim.variant(2) == 0 {
-        let put = stage.start_put_at(old, client, "third").await;
-        stage.put(&others(old), "second").await;
-        put
-    } else {
-        stage.put(&others(old), "second").await;
-        stage.start_put_at(old, client, "third").await
+    let put = match sim.variant(3) {
+        0 => {
+            let put = stage.start_put_at(old, client, "third").await;
+            put_second(&mut rival, "Another client's").await;
+            put
+        }
+        1 => {
+            put_second(&mut rival, "A client's").await;
+            stage.story.add("Another client made the next call.");
+            stage.start_put_at(old, client, "third").await
+        }
+        _ => {
+            put_second(&mut client, "A client's").await;
+            stage.story.add("The same client made the next call.");
+            stage.start_put_at(old, client, "third").await
+        }
     };
     stage.heal(put).await;
     stage.judge_value(&ALL, "third", "second").await;

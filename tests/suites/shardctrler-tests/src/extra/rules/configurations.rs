@@ -353,21 +353,38 @@ async fn several_groups_4a(sim: Sim) {
 
 /// Goal: a change returns only if it has been made.
 /// Method: a Join waits at a leader that is cut off, while the others commit another command at its
-/// index. The partition heals at once, or after ten seconds.
-/// Error: the handler reports success after a timeout, or as soon as its index is applied.
+/// index, which may be the same client's previous call. The partition heals at once, or after ten
+/// seconds.
+/// Error: the handler reports success after a timeout, or as soon as its index is applied, or
+/// compares only the client.
 async fn change_at_old_leader_4a(sim: Sim) {
     let stage = Stage::start(&sim);
     let Stage { cfg, story, .. } = &stage;
     story.complete("The first Query", cfg.make_client(&ALL).query(NEWEST)).await;
+    // The followers learn of that commit, so that a new leader needs no entry of its own.
+    sleep(EXECUTION_TIME).await;
     let old = stage.leader().await;
     let others: Vec<usize> = ALL.into_iter().filter(|&i| i != old).collect();
     cfg.partition(&others, &[old]);
     story.add(format!("The leader, server {old}, was cut off from the other servers."));
-    story.complete("A Join at those servers", cfg.make_client(&others).join(groups(&[7]))).await;
-    let mut client = cfg.make_client(&[old]);
+    let mut client = cfg.make_client(&others);
+    story.complete("A Join at those servers", client.join(groups(&[7]))).await;
+    let (is_slow, is_same) = [(true, false), (false, false), (false, true)][sim.variant(3)];
+    if is_same {
+        story.add("They executed a client's Join of group 7, and that client made the next call.");
+    } else {
+        client = cfg.make_client(&[]);
+    }
     let number = client.number();
+    cfg.disconnect_client(number, &others);
+    cfg.connect_client(number, &[old]);
+    let request_count = || cfg.cluster().net.count(cfg.cluster().name(old));
+    let before = request_count();
     let join = tokio::spawn(async move { client.join(groups(&[8])).await });
-    sleep([WATCH_TIME, EXECUTION_TIME / 4][sim.variant(2)]).await;
+    wait_until(WATCH_TIME, &|| request_count() > before).await;
+    if is_slow {
+        sleep(WATCH_TIME).await;
+    }
     cfg.connect_all();
     cfg.connect_client(number, &ALL);
     story.add("Until the partition healed, the Join of group 8 could reach only that server.");

@@ -160,28 +160,48 @@ async fn rejected_clerk_4b(sim: Sim) {
 }
 
 /// Goal: a leader that has been replaced answers no Get, and confirms no Put.
-/// Method: the leader is cut off, and the others execute a Put. A Get and a Put then reach only the
-/// old leader, until the partition heals at once or after ten seconds.
+/// Method: the leader is cut off, and the others execute two Puts. A Get and a Put then reach only
+/// the old leader, until the partition heals at once or after ten seconds. In some runs, all three
+/// Puts come from one client.
 /// Error: a Get does not go through the log, or a handler reports success after a timeout, or as
-/// soon as its index is applied.
+/// soon as its index is applied, or compares only the client.
 async fn replaced_leader_4b(sim: Sim) {
     let (stage, mut reader) = Stage::start(&sim, 1, None).await;
     let (Stage { cfg, story, key, .. }, old) = (&stage, stage.leader(A).await);
-    let [mut writer, other] = [(); 2].map(|()| cfg.make_client());
+    let (is_slow, is_same) = [(true, false), (false, false), (false, true)][sim.variant(3)];
     let (ends, mut servers) = (&cfg.shared.ends, cfg.group(A).server_names());
-    ends.delay(Delayed::Requests, vec![other.name().into()], vec![servers.remove(old)]);
-    ends.delay(Delayed::Requests, vec![reader.name().into(), writer.name().into()], servers);
+    let mut writer = cfg.make_client();
+    ends.delay(Delayed::Requests, vec![writer.name().into()], vec![servers.remove(old)]);
     cfg.group(A).cluster.disconnect(old);
     story.add("Its leader was cut off from the other servers.");
-    stage.finish_put(stage.start_put(other, "new"), "new").await;
-    story.add("Until the partition healed, a Get and a Put of `other` reached only that leader.");
+    for value in ["interim", "new"] {
+        story.complete(&format!("Put({key}, {value:?})"), writer.put(key, value)).await;
+    }
+    story.add(format!("A client set key {key} twice, the second time to \"new\"."));
+    if !is_same {
+        writer = cfg.make_client();
+    }
+    ends.end_delays();
+    ends.delay(Delayed::Requests, vec![reader.name().into(), writer.name().into()], servers);
+    story.add(format!(
+        "Until the partition healed, a Get and {} client's Put of `other` reached only that leader.",
+        if is_same { "the same" } else { "another" }
+    ));
+    let name = cfg.group(A).cluster.name(old);
+    let [reads, writes] =
+        [&reader, &writer].map(|it| ends.watch(vec![it.name().into()], vec![name.clone()]));
+    // The Put gets the second index, because a new leader may use the first for an empty entry.
+    let put = async {
+        wait_until(WATCH_TIME, &|| reads.counts().arrived > 0).await;
+        writer.put("other", "x").await;
+    };
     let heal = async {
-        sleep([PATIENCE, REACTION_TIME][sim.variant(2)]).await;
+        wait_until(PATIENCE, &|| !is_slow && writes.counts().arrived > 0).await;
         cfg.group(A).cluster.connect(old);
         ends.end_delays();
     };
     let get = async { story.judge_value(key, &reader.get(key).await, "new", true) };
-    let calls = async { tokio::join!(biased; get, writer.put("other", "x"), heal) };
+    let calls = async { tokio::join!(biased; get, put, heal) };
     story.complete("One of them", calls).await;
     story.judge_value("other", &stage.get("other").await, "x", true);
     cfg.end();
