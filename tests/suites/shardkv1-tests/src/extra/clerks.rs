@@ -6,7 +6,10 @@ use kvsrv1_tests::{Client, SERVER_NAME, UncertainPut};
 use simulator::{Case, Sim, cases, finding};
 use tokio::time::sleep;
 
-use super::fixture::{Fixture, key_in_shard, value_of};
+use super::{
+    fixture::{Fixture, key_in_shard, value_of},
+    interceptor::{Fault, Step},
+};
 use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND, shardcfg::Gid};
 
 pub(super) const CASES: &[Case] = cases! {
@@ -41,6 +44,8 @@ async fn slow_servers_5a(sim: Sim) {
 enum Fate {
     ArrivesAfterMove,
     ReplyIsLost,
+    /// The reply is lost before the change is published, so the group refuses the next attempts.
+    RetryIsRefused,
     /// The group never gets the request, and is shut down after the move.
     GroupIsGone,
     /// The reply is lost, and the group is shut down after the move.
@@ -49,13 +54,17 @@ enum Fate {
 
 impl Fate {
     fn loses_reply(self) -> bool {
-        matches!(self, Fate::ReplyIsLost | Fate::GroupShutsDown)
+        matches!(self, Fate::ReplyIsLost | Fate::RetryIsRefused | Fate::GroupShutsDown)
     }
 
     fn description(self) -> &'static str {
         match self {
             Fate::ArrivesAfterMove => "Their requests reached it only after their shards had moved",
             Fate::ReplyIsLost => "Its leader's replies were lost while their shards moved",
+            Fate::RetryIsRefused => {
+                "Its leader's replies were lost, and their shards left it before the change was \
+                 published"
+            }
             Fate::GroupIsGone => {
                 "Their requests were lost, their shards moved, and it was shut down"
             }
@@ -122,12 +131,15 @@ async fn departed_group_5a(sim: Sim) {
     overtake_clerks(fixture, &[(2, Fate::GroupIsGone)]).await;
 }
 
-/// A Get and a Put begin at the old group, and must end at the new one.
+/// A Get and a Put begin at the old group, and must end at the new one. The reply to the Put is
+/// lost, which the clerk must remember even after the old group has refused a later attempt.
 async fn overtaken_clerk_5a(sim: Sim) {
     let rounds = [
         (1, Fate::ReplyIsLost),
         (2, Fate::ReplyIsLost),
         (1, Fate::ReplyIsLost),
+        (2, Fate::RetryIsRefused),
+        (1, Fate::RetryIsRefused),
         (2, Fate::GroupShutsDown),
     ];
     overtake_clerks(Fixture::start(&sim, None).await, &rounds).await;
@@ -166,7 +178,13 @@ async fn overtake_clerks(mut fixture: Fixture, rounds: &[(Gid, Fate)]) {
         let value = value_of(written, version + 1);
         let move_shards = async {
             sleep(SECOND / 4).await;
-            let change = fixture.begin_change(None).await;
+            let pauses = fate == Fate::RetryIsRefused && fixture.recognizes_configurations;
+            let change =
+                fixture.begin_change(pauses.then_some((Step::Publish, Fault::Pause))).await;
+            if pauses && change.interceptor.wait_for_pause().await {
+                ends.iter().for_each(|end| net.lose_held(end));
+                sleep(SECOND).await;
+            }
             fixture.finish(change).await;
             fixture.check_key("Shards have moved.", &mut harness.make_client(), read).await;
             if matches!(fate, Fate::GroupIsGone | Fate::GroupShutsDown) {
