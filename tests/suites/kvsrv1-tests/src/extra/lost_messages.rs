@@ -94,18 +94,19 @@ async fn uncertain_put(sim: Sim) {
     tester.end_section();
 }
 
-/// A Put returns `ErrMaybe` exactly if a retry of that Put is rejected.
+/// A Put returns `ErrMaybe` exactly if a retry of that Put is answered with `ErrVersion`.
 async fn lost_messages(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let mut clerk = FaultyClerk::new(&tester);
     clerk.client.put_at_least_once("plain", "value", 0).await;
-    for (fault, expected) in [
-        (Some(Fault::RequestLost), Ok(())),
-        (Some(Fault::RequestLost), Err(Error::Maybe)),
-        (None, Err(Error::Version)),
+    for (fault, (key, version), expected) in [
+        (Some(Fault::RequestLost), ("k", 0), Ok(())),
+        (Some(Fault::RequestLost), ("k", 0), Err(Error::Maybe)),
+        (None, ("k", 0), Err(Error::Version)),
+        (Some(Fault::RequestLost), ("missing", 1), Err(Error::NoKey)),
     ] {
         clerk.fault = fault;
-        let result = tester.expect_return("a Put", clerk.put("k", "value", 0)).await;
+        let result = tester.expect_return("a Put", clerk.put(key, "value", version)).await;
         let _judging = match (result, expected) {
             (Err(Error::Version), Err(Error::Maybe)) => {
                 Some(sim.judge_other_rule("kvsrv1-maybe-after-retry"))
