@@ -39,7 +39,11 @@ pub(crate) const GUIDES: &[Guide] = &[
             function("worker.rs", "read_partitions").until_then("Ok(Pairs::new())"),
             function("worker.rs", "run_reduce").until_then("Ok(())"),
         ],
-        revises: &[function("coordinator.rs", "handle"), function("worker.rs", "work")],
+        revises: &[
+            function("worker.rs", "run_map"),
+            function("worker.rs", "work"),
+            function("coordinator.rs", "handle"),
+        ],
         given: &[
             "ihash",
             "intermediate_name",

@@ -46,10 +46,11 @@ pub(crate) const JOBS: &[Milestone] = &[
     },
     Milestone {
         title: "One worker completes a job",
-        task: "Divide the pairs from `map` among the reduce tasks by their key, even if some \
-               tasks get none. Reduce task Y calls `reduce` once for each of its keys, and writes \
-               `mr-out-Y`. The coordinator exits when the last task is finished, and a worker \
-               exits then too, or if it finds no coordinator.",
+        task: "Give `map` each file's name and contents, and divide its pairs among the reduce \
+               tasks by their key, even if some tasks get none. Reduce task Y calls `reduce` with \
+               all values of each of its keys, and writes `mr-out-Y`. The coordinator exits when \
+               the last task is finished, and a worker exits then too, or if it finds no \
+               coordinator.",
         section: "reduce-and-finish",
         rules: &[
             Rule {
@@ -57,6 +58,13 @@ pub(crate) const JOBS: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "The output has one line `key result` for every key.",
                 tests: &["TestWholeJob"],
+            },
+            Rule {
+                id: "mr-values",
+                purpose: Purpose::Safety,
+                statement: "`map` gets its file's name and contents, and `reduce` gets each value \
+                            that was emitted for its key.",
+                tests: &["TestDifferentValues"],
             },
             Rule {
                 id: "mr-exit",

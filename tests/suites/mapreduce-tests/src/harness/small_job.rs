@@ -131,6 +131,18 @@ impl SmallJob {
         Self::start_coordinator(rig, &files, task_timeout, PAUSING_APP, correct).await
     }
 
+    /// Starts a job of another application, whose output must equal that of the sequential program.
+    pub(crate) async fn start_compared(
+        sim: &Sim,
+        name: &'static str,
+        texts: &[impl AsRef<str>],
+        app: &'static str,
+    ) -> Self {
+        let (rig, files) = write_inputs(sim, name, texts);
+        let correct = rig.run_sequential_on_files(app, &files).await;
+        Self::start_coordinator(rig, &files, Timeout::Usual, app, correct).await
+    }
+
     /// Starts a job of another application, whose output must have the lines `correct`.
     pub(crate) async fn start_app(
         sim: &Sim,
@@ -542,6 +554,11 @@ impl SmallJob {
         self.output() == self.correct
     }
 
+    /// Returns whether the present output lacks some lines, but has no wrong ones.
+    pub(crate) fn is_output_incomplete(&self) -> bool {
+        self.is_incomplete(&self.output())
+    }
+
     /// Returns whether `output` lacks some lines, but has no wrong ones.
     fn is_incomplete(&self, output: &[String]) -> bool {
         output.len() < self.correct.len() && output.iter().all(|line| self.correct.contains(line))
@@ -576,7 +593,7 @@ impl SmallJob {
             self.wait_until(STEP_TIME_MAX, Self::has_coordinator_exited).await;
         }
         let is_early = self.coordinator_status.is_some_and(|status| status.success())
-            && self.is_incomplete(&self.output());
+            && self.is_output_incomplete();
         self.check_rule(!is_early, self.describe_output(&self.output(), JOB_TIME_MAX));
         self.check_outcome().await;
     }

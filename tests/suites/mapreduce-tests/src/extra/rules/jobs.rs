@@ -20,6 +20,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "1" Extra "every file" every_file "*** Starting every file test.";
     "1" Extra slow "map once" map_once "*** Starting map once test.";
     "1" Extra "whole job" whole_job "*** Starting whole job test.";
+    "1" Extra "different values" different_values "*** Starting different values test.";
     "1" Extra "job ends" job_ends "*** Starting job ends test.";
     "1" Extra slow "last reduce" last_reduce "*** Starting last reduce test.";
     "1" Extra slow "no coordinator" no_coordinator "*** Starting no coordinator test.";
@@ -40,6 +41,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "mr" Extra "TestEveryFile" every_file "";
     "mr" Extra slow "TestMapOnce" map_once "";
     "mr" Extra "TestWholeJob" whole_job "";
+    "mr" Extra "TestDifferentValues" different_values "";
     "mr" Extra "TestJobEnds" job_ends "";
     "mr" Extra slow "TestLastReduce" last_reduce "";
     "mr" Extra slow "TestNoCoordinator" no_coordinator "";
@@ -153,6 +155,20 @@ async fn whole_job(sim: Sim) {
     job.retell("One worker counted the words of 3 input files, and called `reduce`.");
     let _judging = sim.judge_rule();
     wait_for_output_of(&mut job, worker).await;
+    job.pass();
+}
+
+/// Goal: `map` gets the name of its file, and `reduce` gets each value of its key.
+/// Method: one worker indexes three small files. Unlike in word count, the values of a key differ.
+/// Error: `reduce` gets the right number of values, but not the right ones.
+async fn different_values(sim: Sim) {
+    let mut job = SmallJob::start_compared(&sim, "different values", &texts(3), "indexer").await;
+    job.tell("One worker ran `indexer`, whose values are file names.");
+    let worker = job.start_worker();
+    job.wait_until(JOB_TIME_MAX, |job| job.has_exited(worker) || job.is_output_correct()).await;
+    // Lines can be missing for many reasons, so only a wrong line shows that values were wrong.
+    let _judging = (!job.is_output_incomplete()).then(|| sim.judge_rule());
+    job.check_output(JOB_TIME_MAX);
     job.pass();
 }
 
