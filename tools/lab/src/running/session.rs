@@ -16,7 +16,7 @@ use runner::{
 use crate::running::{
     blocking_call,
     hangs::HangCounts,
-    plan::{Job, Plan},
+    plan::{Job, Plan, runs_programs},
     stalls::StalledRuns,
     traces::TraceFileAllocator,
 };
@@ -26,12 +26,18 @@ use crate::running::{
 pub(crate) struct TemporaryFolder(PathBuf);
 
 impl TemporaryFolder {
+    /// Creates the folder. The error says where that has failed, and how to fix it.
     pub(crate) fn new() -> io::Result<Self> {
-        let folder =
-            env::temp_dir().join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
+        let parent = env::temp_dir();
+        let folder = parent.join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
         // `create_dir` fails if the folder exists, so someone else's folder is never used or
         // removed.
-        fs::create_dir(&folder)?;
+        fs::create_dir(&folder).map_err(|error| {
+            let parent = parent.display();
+            io::Error::other(format!(
+                "no temporary folder can be made in {parent}: {error}\nfix: export TMPDIR=/var/tmp"
+            ))
+        })?;
         Ok(Self(folder))
     }
 
@@ -61,7 +67,14 @@ pub(crate) struct JobContext {
 }
 
 impl JobContext {
+    /// Prepares the runs of `plan`.
+    ///
+    /// # Errors
+    /// Fails if they need a temporary folder and none can be made, so that no run is blamed for it.
     pub(crate) fn new(plan: Plan) -> io::Result<Self> {
+        if plan.cases.iter().any(runs_programs) {
+            TemporaryFolder::new()?;
+        }
         let scratch = if plan.check_determinism { Some(TemporaryFolder::new()?) } else { None };
         Ok(Self {
             plan,

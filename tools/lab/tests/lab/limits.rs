@@ -305,3 +305,17 @@ fn a_lack_of_disk_space_is_reported_as_a_machine_problem() {
         &["the machine lacks room on the disk: ", "kind: fault of the machine", "fix: "],
     );
 }
+
+#[test]
+fn a_missing_temporary_folder_is_reported_before_any_run() {
+    let lab = LabRunner::new();
+    let gone = lab.folder.path().join("gone");
+    for arguments in ["test 1/wc", "next 1", "test TestInitialElection2A --check-determinism"] {
+        let mut command = lab.command(&arguments.split(' ').collect::<Vec<_>>());
+        let output = command.env("TMPDIR", &gone).output().expect("lab can be started");
+        let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
+        assert_eq!(output.status.code(), Some(5), "{printed}");
+        assert_contains_all(&printed, &[&gone.display().to_string(), "fix: export TMPDIR="]);
+        assert!(!printed.contains("FAIL"), "{printed}");
+    }
+}
