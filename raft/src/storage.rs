@@ -23,6 +23,9 @@ const ENTRY_TAG: Tag = Tag::new("raft::log::Entry");
 /// A [`Change`] has the fields `head`, `keep`, `append` and `snapshot`. It numbers the records by
 /// log index, so `keep` starts just after the snapshot, or at 1, and ends before `persist.from`. The
 /// head and each record are encoded by their tag.
+///
+/// In the labs, [`Persister::save`] and `Persister::save_later` both store the change at once, so
+/// either will do. `node.rs` sends the messages that depend on it only afterwards.
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));

@@ -39,17 +39,16 @@ pub const APPEND_ENTRIES_MAX: usize = 4096;
 pub const PROBE_ENTRIES_MAX: usize = 64;
 
 impl LeaderState {
-    // lab: 2A, helper
-    /// Records when `commit_index` last advanced.
+    /// Records when `commit_index` last advanced, which is when [`COMMIT_NOTICE_DELAY`] begins.
     pub(crate) fn record_commit_time(&mut self, commit_index: Index, now: Time) {
         if commit_index > self.last_commit.0 {
             self.last_commit = (commit_index, now);
         }
     }
 
-    // lab: 2A, helper
     /// Returns when `peer` must be sent a request even if there are no new entries: at its next
-    /// heartbeat, or shortly after a commit that it has not been told about.
+    /// heartbeat, or shortly after a commit that it has not been told about. The request stays due
+    /// until the sender updates that peer's `heartbeat_due` and `commit_sent`.
     pub(crate) fn next_request_time(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
         let needs_commit_notice = progress.is_idle() && progress.commit_sent < commit_index;

@@ -83,9 +83,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "A shard moves with its data",
         task: "When a shard changes its owner, bring its keys and values to every server of the \
-               new group, by pulling or by pushing. Retry if a call fails, or if the other group \
-               does not know of the change yet. The new group serves the shard only once the data \
-               has arrived.",
+               new group. Retry if a call fails, or if the other group does not know of the change \
+               yet. The new group serves the shard only once the data has arrived.",
         section: "a-shard-moves-with-its-data",
         rules: &[
             Rule {
