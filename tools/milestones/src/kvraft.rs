@@ -149,7 +149,8 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             Rule {
                 id: "kv-log-stays-short",
                 purpose: Purpose::CourseTests,
-                statement: "Snapshots keep every server's Raft state close to `maxraftstate`.",
+                statement: "Snapshots keep every server's Raft state within eight times \
+                            `maxraftstate`.",
                 tests: &["TestShortLog3B"],
             },
             Rule {
@@ -220,7 +221,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
     Milestone {
         title: "Snapshots survive every fault",
         task: "Keep the service correct and fast with snapshots, through restarts, partitions and \
-               lost messages. Take a snapshot only when it shortens the log.",
+               lost messages.",
         section: "snapshots-survive-every-fault",
         rules: &[],
     },

@@ -66,9 +66,8 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
     },
     Milestone {
         title: "A former leader releases its callers",
-        task: "Return NotLeader from all waiting calls when the term changes or the server is \
-               killed, even if nothing is applied at their indices. A leader that is only cut off \
-               keeps them waiting.",
+        task: "Return NotLeader from all waiting calls when the term changes, even if nothing is \
+               applied at their indices. A leader that is only cut off keeps them waiting.",
         section: "a-former-leader-releases-its-callers",
         rules: &[
             Rule {
@@ -218,7 +217,8 @@ pub(crate) const SERVICE: &[Milestone] = &[
             Rule {
                 id: "kvraft1-linearizable",
                 purpose: Purpose::Safety,
-                statement: "No combination of faults makes a call return a wrong result.",
+                statement: "Calls return the right results with partitions, restarts and lost \
+                            messages together.",
                 tests: &["TestPersistPartitionUnreliable4B"],
             },
         ],

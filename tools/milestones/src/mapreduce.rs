@@ -6,8 +6,8 @@ pub(crate) const JOBS: &[Milestone] = &[
     Milestone {
         title: "A worker gets a task",
         task: "Let the worker ask the coordinator for a task, and let the coordinator reply with \
-               the name of an input file. The worker reads that file and calls the application's \
-               `map`. The coordinator must keep running meanwhile.",
+               the name of an input file. The worker then calls the application's `map`. The \
+               coordinator must keep running meanwhile.",
         section: "hand-out-a-task",
         rules: &[
             Rule {
@@ -25,9 +25,9 @@ pub(crate) const JOBS: &[Milestone] = &[
         ],
     },
     Milestone {
-        title: "Every file is mapped",
-        task: "Let the coordinator keep track of one map task per file. A worker that has \
-               finished a task gets the next one, and no finished task is handed out again.",
+        title: "A worker goes on to the next task",
+        task: "Let the coordinator keep track of one map task per file. A worker that has finished \
+               a task gets the next one, and no finished map task is handed out again.",
         section: "map-every-file",
         rules: &[
             Rule {
@@ -107,10 +107,10 @@ pub(crate) const JOBS: &[Milestone] = &[
     },
     Milestone {
         title: "Several workers share a job",
-        task: "Give each worker a different task, so that they run at the same time. A worker for \
-               which there is no task yet must wait without holding up the others, and neither \
-               exit nor start a reduce task before every map task has been reported. All workers \
-               must agree on the reduce task of a key.",
+        task: "Let workers run tasks at the same time, and give no running map task to a second \
+               worker. A worker for which there is no task yet must wait without holding up the \
+               others, and neither exit nor start a reduce task before every map task has been \
+               reported. All workers must agree on the reduce task of a key.",
         section: "share-the-work",
         rules: &[
             Rule {
@@ -154,8 +154,8 @@ pub(crate) const JOBS: &[Milestone] = &[
     },
     Milestone {
         title: "A silent worker's task is reassigned",
-        task: "If a map or reduce task has not been reported after ten seconds, give it to \
-               another worker, but leave a task of five seconds alone. The first worker may still \
+        task: "If a map or reduce task has not been reported after ten seconds, give it to another \
+               worker, but leave a map task of five seconds alone. The first worker may still \
                finish, so a late, second or lost report must do no harm. A finished file must not \
                be rewritten in place, on whichever file system the job runs, and workers must not \
                share a temporary file.",

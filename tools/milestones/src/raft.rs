@@ -34,7 +34,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
     },
     Milestone {
         title: "A majority elects a leader",
-        task: "Let a server grant one vote per term, and adopt any newer term that it sees. A \
+        task: "Let a server grant one vote per term, and adopt the newer term of a request. A \
                candidate becomes the leader once a majority, including itself, has voted for it.",
         section: "win-an-election",
         rules: &[
@@ -62,9 +62,10 @@ pub(crate) const ELECTION: &[Milestone] = &[
     },
     Milestone {
         title: "Heartbeats keep the leader in office",
-        task: "Let the leader send AppendEntries, without entries, to every other \
-               server about every 100 ms, without waiting for replies. A server that hears from \
-               the leader of its term follows it, resets its election timer, and keeps its vote.",
+        task: "Let the leader keep sending AppendEntries, without entries, to every other server, \
+               up to about ten times a second and without waiting for replies. A server that hears \
+               from the leader of its term follows it, resets its election timer, and keeps its \
+               vote.",
         section: "send-heartbeats",
         rules: &[
             Rule {
@@ -84,7 +85,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
             Rule {
                 id: "ten-heartbeats-per-second",
                 purpose: Purpose::CourseTests,
-                statement: "The leader sends each server at most ten heartbeats per second.",
+                statement: "The leader sends each server at most about ten heartbeats per second.",
                 tests: &["TestHeartbeatRate"],
             },
             Rule {
@@ -442,8 +443,8 @@ pub(crate) const LOG: &[Milestone] = &[
 pub(crate) const PERSISTENCE: &[Milestone] = &[
     Milestone {
         title: "The term survives a crash",
-        task: "Save the term and the vote with the persister whenever either changes, before any \
-               message leaves. Read them back after a restart.",
+        task: "Save the term and the vote with the persister when an election changes them, before \
+               the vote is sent. Read them back after a restart.",
         section: "save-the-term-and-the-vote",
         rules: &[
             Rule {
@@ -540,8 +541,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
     },
     Milestone {
         title: "Raft works on an unreliable network",
-        task: "Keep agreeing while messages are lost and replies are delayed by up to two seconds. \
-               Wait for no reply before the next heartbeat, and limit the entries per request.",
+        task: "Keep agreeing while messages are lost and replies are delayed by up to two seconds.",
         section: "the-official-tests",
         rules: &[Rule {
             id: "agrees-despite-lost-messages",
@@ -640,7 +640,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             Rule {
                 id: "installed-snapshot-is-saved",
                 purpose: Purpose::Safety,
-                statement: "The follower saves the snapshot before it replies.",
+                statement: "The follower saves the leader's snapshot.",
                 tests: &["TestInstalledIsSaved"],
             },
             Rule {

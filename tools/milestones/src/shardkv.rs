@@ -223,7 +223,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shard-log-stays-short",
                 purpose: Purpose::CourseTests,
-                statement: "Snapshots keep every server's Raft state close to the limit.",
+                statement: "Snapshots keep every server's Raft state within eight times the limit.",
                 tests: &["TestShortLog4B", "TestWaitingClientsStrict4B"],
             },
             Rule {

@@ -19,8 +19,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "One group serves all keys",
         task: "Let one group answer Gets and Puts as the replicated service did. Let the clerk \
-               find the key's group, follow and report its leader, and return Error::Maybe after a \
-               lost reply or NotLeader.",
+               find the key's group, follow and report its leader, and turn Error::Version into \
+               Error::Maybe after a lost reply or NotLeader.",
         section: "one-group-serves-all-keys",
         rules: &[
             Rule {
@@ -67,7 +67,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "Shards move to a new group",
         task: "In change_config_to, move each shard's keys, values and versions to its new group, \
-               which may have had that shard before. Then publish the configuration.",
+               which may have had that shard before. When it returns, the new configuration must \
+               be published.",
         section: "shards-move-to-a-new-group",
         rules: &[
             Rule {
