@@ -23,7 +23,8 @@ const SEARCH_MEMORY_BYTES_MAX: usize = 200 << 20;
 
 /// Returns a copy of the report with more [`linearizations`](PartReport::linearizations) for the
 /// illegal part, if that part was decided without a search. They are alternative orders of what
-/// happened shortly before [`first_bad`](PartReport::first_bad) returned.
+/// happened shortly before [`first_bad`](PartReport::first_bad) returned. The end of that part's
+/// [`best`](PartReport::best) order has only those pending operations that an answer needs.
 pub fn explain<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
@@ -33,11 +34,34 @@ pub fn explain<M: Model>(
     let illegal = report.parts.iter_mut().find(|part| part.verdict == Verdict::Illegal);
     if let Some(part) = illegal
         && let Some(bad) = part.first_bad
-        && part.states_explored == 0
     {
-        add_alternative_orders(model, history, part, bad);
+        if part.states_explored == 0 {
+            add_alternative_orders(model, history, part, bad);
+        }
+        part.set_first_bad(bad, without_unneeded_pending(model, history, &part.best));
     }
     report
+}
+
+/// Returns a legal `order` without those pending operations near its end that no answer needs. They
+/// may never have happened, so the states after them are no evidence.
+fn without_unneeded_pending<M: Model>(
+    model: &M,
+    history: &[Operation<M::Input, M::Output>],
+    order: &[usize],
+) -> Vec<usize> {
+    let (far, near) = order.split_at(order.len().saturating_sub(REORDERED_OPERATIONS_MAX));
+    let step =
+        |state, &index: &usize| model.step(&state, &history[index].input, &history[index].output);
+    let start = far.iter().try_fold(model.init(), step).expect("a reported order is legal");
+    let mut near = near.to_vec();
+    for place in (0..near.len()).rev() {
+        let mut others = near[..place].iter().chain(&near[place + 1..]);
+        if history[near[place]].is_pending() && others.try_fold(start.clone(), step).is_some() {
+            near.remove(place);
+        }
+    }
+    [far, &near].concat()
 }
 
 /// Adds alternative partial orders to `report`, by reordering the last operations before `bad`, the

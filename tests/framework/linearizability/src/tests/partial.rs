@@ -1,7 +1,7 @@
 //! Tests of the report for an illegal history, based on published test vector 9.
 use super::{KvOperation, append, get, put};
 use crate::kv::KvModel;
-use crate::{Budget, Model, Verdict, check, explain};
+use crate::{Budget, Model, PENDING, Verdict, check, explain};
 
 /// Returns the history of published test vector 9, in which key `x` is illegal and key `y` is
 /// legal.
@@ -75,6 +75,21 @@ fn the_best_order_explains_every_earlier_answer() {
     let report = explain(&KvModel, &history, &check(&KvModel, &history, &Budget::default()));
     assert_eq!((report.first_bad(), &report.parts[0].best), (Some(3), &vec![1, 0, 2]));
     assert!(report.parts[0].linearizations.iter().any(|order| order.len() > 3), "{report:?}");
+}
+
+/// Goal: a stale read is compared with a value that was certainly written. Method: add a write
+/// with an unknown outcome, first without and then with a read that has seen it.
+#[test]
+fn the_best_order_has_a_pending_write_only_if_an_answer_needs_it() {
+    let mut history = vec![put("x", "1", 1, 2), put("x", "2", 3, 4), put("x", "3", 5, PENDING)];
+    let best = |history: &[KvOperation]| {
+        let report = explain(&KvModel, history, &check(&KvModel, history, &Budget::default()));
+        report.parts[0].best.clone()
+    };
+    history.push(get("x", "1", 8, 9));
+    assert_eq!(best(&history), [0, 1]);
+    history.push(get("x", "3", 6, 7));
+    assert_eq!(best(&history), [0, 1, 2, 4]);
 }
 
 /// Goal: alternative orders are also shown late in a long history. Method: end with two appends
