@@ -2,8 +2,8 @@
 """Makes the book work from any web server. A dead link fails the build.
 
 As an mdBook preprocessor, it embeds the runs that readers can play, and redirects the links that
-leave the book. On GitHub they lead to the commit that is published. Elsewhere they lead to copies,
-which `links.py copy` writes into the finished book.
+leave the book. On GitHub they lead to the commit that is published. Elsewhere, a Markdown file
+becomes a further chapter, and `links.py copy` writes a copy of any other file into the finished book.
 """
 
 import html
@@ -14,8 +14,9 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-# Matches a link that leaves docs/src.
-LINK = re.compile(r"\]\(\.\./([^)#\"\\]+)")
+SOURCES = Path("docs/src")
+# Matches code, which has no links, or else the path of a relative link.
+LINK = re.compile(r"```.*?```|`[^`\n]*`|\]\((?!\w+:)([^)#\s]+)", re.DOTALL)
 # Matches a run with the text that replaces it on GitHub.
 RUN = re.compile(r'<object data="([^"]+)" type="text/html" title="([^"]+)">.*?</object>', re.DOTALL)
 # Sends the book's theme to the run before it, when the run has loaded and after each change.
@@ -36,11 +37,11 @@ COPY = """<!DOCTYPE html>
 """
 
 
-def target(link: re.Match) -> Path:
-    """Returns the file or folder to which a link leads, relative to the repository."""
-    path = (ROOT / "docs" / link[1]).resolve()
+def target(page: Path, link: str) -> Path:
+    """Returns the file or folder to which a page's link leads. All paths start at the repository."""
+    path = (ROOT / page.parent / link).resolve()
     if not path.exists():
-        sys.exit(f"a link leads nowhere: ../{link[1]}")
+        sys.exit(f"a link in {page} leads nowhere: {link}")
     return path.relative_to(ROOT)
 
 
@@ -54,13 +55,47 @@ def needs_copy(path: Path) -> bool:
     return "GITHUB_SHA" not in os.environ or path.suffix == ".html"
 
 
-def outside(link: re.Match) -> str:
-    """Returns the link with an address that works from the book."""
-    path = target(link)
-    if not needs_copy(path):
-        commit = "{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/blob/{GITHUB_SHA}".format(**os.environ)
-        return f"]({commit}/{path.as_posix()}"
-    return f"]({copy_of(path)}"
+def address_of(path: Path) -> str:
+    """Returns the address of a file, relative to the book's first page unless it is on GitHub."""
+    if path == SOURCES / "SUMMARY.md":
+        return "index.html"
+    if SOURCES in path.parents:
+        return path.relative_to(SOURCES).as_posix()
+    if needs_copy(path):
+        return copy_of(path)
+    commit = "{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/blob/{GITHUB_SHA}".format(**os.environ)
+    return f"{commit}/{path.as_posix()}"
+
+
+def with_book_links(page: Path, text: str) -> str:
+    """Returns the text of a page with links that work from its place in the book."""
+    up = "../" * address_of(page).count("/")
+
+    def rewrite(link: re.Match[str]) -> str:
+        return f"]({up}{address_of(target(page, link[1]))}" if link[1] else link[0]
+
+    return LINK.sub(rewrite, text)
+
+
+def linked_files() -> list[Path]:
+    """Returns the files and folders that the book needs besides its own chapters and pictures."""
+    pages = [file.relative_to(ROOT) for file in (ROOT / SOURCES).glob("*.md")]
+    found: set[Path] = set()
+    for page in pages:
+        for link in filter(None, LINK.findall((ROOT / page).read_text("utf-8"))):
+            path = target(page, link)
+            if path not in found and SOURCES not in path.parents and needs_copy(path):
+                found.add(path)
+                pages += [path] if path.suffix == ".md" else []
+    return sorted(found)
+
+
+def chapter_of(page: Path) -> dict:
+    """Returns a Markdown file outside the book as an item of the book."""
+    content = with_book_links(page, (ROOT / page).read_text("utf-8"))
+    path = copy_of(page).removesuffix(".html") + ".md"
+    chapter = {"name": page.as_posix(), "content": content, "path": path}
+    return {"Chapter": {**chapter, "sub_items": [], "parent_names": []}}
 
 
 def embedded(run: re.Match) -> str:
@@ -71,14 +106,13 @@ def embedded(run: re.Match) -> str:
 def preprocess(part: dict) -> dict:
     """Rewrites one JSON object of the book, if it is a chapter."""
     if isinstance(part.get("content"), str):
-        part["content"] = RUN.sub(embedded, LINK.sub(outside, part["content"]))
+        part["content"] = RUN.sub(embedded, with_book_links(SOURCES / part["path"], part["content"]))
     return part
 
 
 def write_copies() -> None:
-    """Writes a page for each file or folder outside the book to which a chapter links."""
-    chapters = "".join(file.read_text("utf-8") for file in (ROOT / "docs/src").glob("*.md"))
-    for path in filter(needs_copy, set(map(target, LINK.finditer(chapters)))):
+    """Writes a page for each file or folder to which a chapter links, except for Markdown."""
+    for path in (path for path in linked_files() if path.suffix != ".md"):
         source, copy = ROOT / path, ROOT / "docs/book" / copy_of(path)
         text = "\n".join(sorted(os.listdir(source))) if source.is_dir() else source.read_text("utf-8")
         if path.suffix != ".html":
@@ -92,4 +126,6 @@ if sys.argv[1:] == ["copy"]:
     write_copies()
 elif len(sys.argv) == 1:
     _, book = json.load(sys.stdin.buffer, object_hook=preprocess)
+    if added := [chapter_of(path) for path in linked_files() if path.suffix == ".md"]:
+        book["items"] += [{"PartTitle": "Pages beside the code"}, *added]
     print(json.dumps(book))

@@ -1,12 +1,13 @@
 //! Checks the links to pages, files and sections.
 
-use std::path::Path;
+use std::{fs, path::Path, process::Command};
 
 use milestones::milestones_of;
 use run_protocol::course::STEPS;
+use serde_json::{Value, json};
 use staff::handout::{anchors, resolve_link_target};
 
-use super::pages::{Page, all_file_paths, read_page, regex, workspace};
+use super::pages::{Page, all_file_paths, captures, chapters, read_page, regex, workspace};
 
 /// Returns an error message if the link is dead.
 fn link_error(page: &Page, link: &str) -> Option<String> {
@@ -58,5 +59,29 @@ fn every_milestone_has_a_section_on_the_page_of_its_step() {
             let count = anchors.iter().filter(|anchor| *anchor == milestone.section).count();
             assert_eq!(count, 1, "headings for {}#{}", step.page, milestone.section);
         }
+    }
+}
+
+/// The book's preprocessor adds each Markdown file to which a chapter links as a chapter, so that
+/// mdBook renders it, and redirects that file's own links.
+#[test]
+fn the_book_renders_every_markdown_file_that_it_links_to() {
+    let chapter = |page: Page| json!({"Chapter": {"path": page.path.trim_start_matches("docs/src/"), "content": page.text}});
+    let book = json!([{}, {"items": chapters().into_iter().map(chapter).collect::<Vec<_>>()}]);
+    let input = tempfile::NamedTempFile::new().expect("a temporary file");
+    fs::write(&input, book.to_string()).expect("it can be written");
+    let mut python = Command::new("python3");
+    python.arg(workspace().join("docs/links.py")).env_remove("GITHUB_SHA");
+    let Ok(output) = python.stdin(input.reopen().expect("it exists")).output() else {
+        return test_support::skip("python3 is not installed");
+    };
+    assert!(output.status.success(), "{}", test_support::output_to_string(&output.stderr));
+    let book: Value = serde_json::from_slice(&output.stdout).expect("the book is JSON");
+    let items = book["items"].as_array().expect("a list");
+    let linked = captures(r"\]\([./]*(files/[^)#]*-md)\.html", &book.to_string());
+    assert!(linked.contains("files/raft/README-md"), "{linked:?}");
+    for page in linked {
+        let is_page = |item: &Value| item["Chapter"]["path"] == format!("{page}.md");
+        assert!(items.iter().any(is_page), "{page} is not a chapter");
     }
 }
