@@ -19,7 +19,7 @@ use crate::{
     faults::{DeliveryDecision, FaultModes, MessageDirection},
     observer::{
         RequestFields, record_arrived, record_handler_returned, record_held, record_missing_reply,
-        record_reply_delivered, record_sent,
+        record_reply_delivered, record_sent, record_undeliverable,
     },
     server::Server,
     state::{KeptRequest, Shared},
@@ -157,6 +157,7 @@ fn accept_and_route(
     let mut state = shared.lock_state();
     let modes = state.modes;
     let Some((slot, name, server)) = state.current_destination(call.end) else {
+        record_undeliverable(call.id);
         return Err((state.failure_delay(&call.name, modes.long_delays), "undeliverable"));
     };
     if let Some(held) = &mut state.ends[call.end].held

@@ -60,6 +60,11 @@ impl Network {
         self.shared.changed.notify_waiters();
     }
 
+    /// Returns whether an end is enabled.
+    pub fn is_enabled(&self, end: impl Display) -> bool {
+        self.shared.lock_state().end_state_mut(&end.to_string()).enabled
+    }
+
     /// Adds a server under a name, replacing any server that had that name.
     pub fn add_server(&self, name: impl Display, server: Server) {
         *self.shared.lock_state().server_slot_mut(name.to_string()) = Some(Arc::new(server));

@@ -119,6 +119,11 @@ pub(crate) fn record_held(call: u64, time: Duration) {
     trace!(target: "labrpc", topic = "NET", call, ms = time.as_millis() as u64, "hold");
 }
 
+/// Records that a request cannot reach its server. The caller learns that only later.
+pub(crate) fn record_undeliverable(call: u64) {
+    trace!(target: "labrpc", topic = "NET", call, "undeliverable");
+}
+
 /// Records that the caller has dropped its call, as a `timeout` or a `select!` does.
 pub(crate) fn record_given_up(call: u64) {
     trace!(target: "labrpc", topic = "NET", call, "give up");

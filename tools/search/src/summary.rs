@@ -241,6 +241,7 @@ mod tests {
             header,
             events: events.iter().map(event).collect(),
             payloads: Vec::new(),
+            created_servers: Vec::new(),
             broken: Vec::new(),
         }
     }

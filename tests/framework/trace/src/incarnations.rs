@@ -55,12 +55,13 @@ impl Trace {
     }
 
     /// Returns all other events, sorted by time. A page identifies an event by its index in this
-    /// list.
+    /// list. It omits the events `undeliverable`, which a page shows as the fates of messages.
     pub fn effective_events(&self) -> Vec<&Event> {
         let mut late = self.events_of_crashed_instances().peekable();
         let is_effective =
             |event: &&Event| late.next_if(|late| std::ptr::eq(*late, *event)).is_none();
         let mut order: Vec<&Event> = self.events.iter().filter(is_effective).collect();
+        order.retain(|event| !event.is_undeliverable_notice());
         // On the real clock, threads may have written their events out of order.
         order.sort_by_key(|event| event.micros());
         order

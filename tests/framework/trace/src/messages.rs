@@ -33,7 +33,7 @@ pub struct Message<'a> {
     pub returned: Option<usize>,
     /// The event at which the caller learns that there is no reply.
     pub dropped: Option<usize>,
-    /// Whether the reason was that the receiver could not be reached at all.
+    /// Whether the receiver could not be reached at all. The caller may not have learned that yet.
     pub is_undeliverable: bool,
     /// The event at which the caller drops the call. It then sees neither a reply nor a failure.
     pub given_up: Option<usize>,
@@ -64,7 +64,7 @@ impl Message<'_> {
     pub fn fate(&self) -> Fate {
         match (self.delivered_in_time, self.dropped) {
             _ if self.returned.is_some() => Fate::Returned,
-            (None, Some(_)) if self.is_undeliverable => Fate::Undeliverable,
+            (None, _) if self.is_undeliverable => Fate::Undeliverable,
             (None, Some(_)) => Fate::RequestLost,
             (Some(_), Some(_)) => Fate::ReplyLost,
             _ if self.replied.is_some() => Fate::ReplyUnderWay,
@@ -126,8 +126,9 @@ impl<'a> Messages<'a> {
                     EventKind::Returns { .. } => message.returned = Some(at),
                     EventKind::Drops { why, .. } => {
                         message.dropped = Some(at);
-                        message.is_undeliverable = why == "undeliverable";
+                        message.is_undeliverable |= why == "undeliverable";
                     }
+                    EventKind::IsUndeliverable { .. } => message.is_undeliverable = true,
                     EventKind::GivesUp { .. } => message.given_up = Some(at),
                     _ => {}
                 }

@@ -49,6 +49,7 @@ names! {
     Topic = "topic",
     Event = "event",
     Server = "server",
+    Servers = "servers",
     Incarnation = "life",
     Term = "term",
     Role = "role",

@@ -28,6 +28,9 @@ pub struct Trace {
     pub events: Vec<Event>,
     /// The events that hold the bytes of log entries, snapshots and messages, in their order.
     pub payloads: Vec<Payload>,
+    /// The servers that the test has created, even those that never started. Empty if the trace
+    /// does not record them.
+    pub created_servers: Vec<String>,
     /// The number of each unreadable line, with the reason. All other lines are intact.
     pub broken: Vec<(usize, String)>,
 }
@@ -91,7 +94,7 @@ impl Trace {
     /// Fails in the same cases as [`Trace::read`].
     pub fn from_reader(mut text: impl BufRead) -> Result<Trace, TraceReadError> {
         let (mut first, mut events, mut broken) = (None, Vec::new(), Vec::new());
-        let (mut bytes, mut payloads) = (Vec::new(), Vec::new());
+        let (mut bytes, mut payloads, mut created_servers) = (Vec::new(), Vec::new(), Vec::new());
         let mut pool = FieldPool::default();
         for number in 1.. {
             bytes.clear();
@@ -111,11 +114,16 @@ impl Trace {
                 Ok(event) if event.topic() == payload::TOPIC => {
                     payloads.push(Payload { position: events.len(), event });
                 }
+                Ok(event) if event.topic() == "TEST" && event.name() == "group" => {
+                    let names = event.text(Name::Servers).unwrap_or_default().split_terminator(',');
+                    created_servers.extend(names.map(str::to_owned));
+                }
                 Ok(event) => events.push(event),
                 Err(error) => broken.push((number, error.to_string())),
             }
         }
-        Ok(Trace { header: first.ok_or(TraceReadError::NoTrace)?, events, payloads, broken })
+        let header = first.ok_or(TraceReadError::NoTrace)?;
+        Ok(Trace { header, events, payloads, created_servers, broken })
     }
 
     /// Returns whether the trace is the timeline of real processes, as in a MapReduce job.
@@ -125,8 +133,14 @@ impl Trace {
 
     /// Returns the servers that any event names, in natural order.
     pub fn servers(&self) -> Vec<String> {
+        self.servers_and(&[])
+    }
+
+    /// Like [`Trace::servers`], but includes the `others` too.
+    pub(crate) fn servers_and(&self, others: &[String]) -> Vec<String> {
         let mut servers: Vec<String> = Vec::new();
-        for name in self.events.iter().filter_map(|event| event.text(Name::Server)) {
+        let named = self.events.iter().filter_map(|event| event.text(Name::Server));
+        for name in named.chain(others.iter().map(String::as_str)) {
             if !servers.iter().any(|known| known == name) {
                 servers.push(name.to_owned());
             }
@@ -194,6 +208,11 @@ impl Event {
     /// delivery or its reply.
     pub fn is_message_step(&self) -> bool {
         self.topic() == "NET" && self.number(Name::Call).is_some()
+    }
+
+    /// Returns whether the event says that a request cannot reach its receiver.
+    pub(crate) fn is_undeliverable_notice(&self) -> bool {
+        self.name() == "undeliverable" && self.is_message_step()
     }
 
     /// Returns a request's method, without the name of its service.

@@ -115,6 +115,8 @@ events! {
         IsHeld { call: u64 } = "hold", lane: Sender, line: "#{call} is held for {ms} ms";
         /// The caller drops the call, for example after a timeout. The request is not withdrawn.
         GivesUp { call: u64 } = "give up", lane: Sender, line: "#{call} gives up waiting for {to}";
+        /// The request cannot reach its receiver. The caller learns that only at `drop`.
+        IsUndeliverable { call: u64 } = "undeliverable", lane: Sender, line: "#{call} cannot reach {to}";
         /// The caller gets no reply.
         Drops { call: u64, why: &'a str } = "drop", lane: Sender, line: "#{call} ✗ {why}";
         /// A server sends more requests than any solution needs.
@@ -196,6 +198,9 @@ events! {
         Prints = "line", line: "{text}", label: "{text}";
     }
     "TEST", effect: Step => {
+        /// The test creates a group of servers, whose names are separated by commas. A trace in
+        /// memory has them in [`Trace::created_servers`](crate::Trace::created_servers).
+        CreatesGroup { servers: &'a str } = "group";
         /// A section of the test begins.
         Begins { title: &'a str } = "begin", effect: Title, label: "{title}";
         /// A scenario describes in words what it is currently doing.

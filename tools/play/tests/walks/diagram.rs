@@ -146,9 +146,41 @@ fn a_search_finds_messages_and_the_lanes_of_shards_show_their_moves() {
         let (shown, send) = (page.evaluate("element('what').textContent"), exchange.steps["send"]);
         let [from, to, method, says] =
             ["from", "to", "method", "says"].map(|field| text(send, field));
-        let from = if from.starts_with("client") || from == "tester" { "clients" } else { from };
         let sent = format!("sent at {:.3} s", time(send) as f64 / 1e6);
         let expected = [&format!("{from} → {to}: {method}"), says, &sent];
         test_support::assert_contains_all(shown.as_str().expect("a text"), &expected);
     }
+}
+
+/// In this test, a caller learns only seconds later that its request was undeliverable, often after
+/// the end of the run. Every other request arrives at once.
+#[test]
+fn an_undeliverable_request_is_lost_even_if_its_caller_never_learns_it() {
+    let (mut browser, run) = (None, Recorded::new("2B/TestBackup2B", true, &[]));
+    let Some(page) = open_diagram(&mut browser, &run) else { return };
+    let lacks = |step| run.exchanges().iter().filter(|it| !it.steps.contains_key(step)).count();
+    let lost = "messages.send.map((_, m) => messageLines(m).join()).filter((text) => text.includes('LOST') && !text.includes('gave up')).length";
+    assert_eq!(page.evaluate(lost), lacks("deliver"));
+    assert!(
+        run.exchanges()
+            .iter()
+            .any(|it| !["deliver", "drop"].iter().any(|step| it.steps.contains_key(step)))
+    );
+}
+
+#[test]
+fn the_operations_of_fifteen_clients_are_all_drawn() {
+    let run = Recorded::new("3A/TestPersistPartitionUnreliableLinearizable3A", true, &[]);
+    let mut browser = None;
+    let Some(page) = open_diagram(&mut browser, &run) else { return };
+    let mut look = |from: u64, to: u64| {
+        page.evaluate(&format!(
+            "setFold(false); showRange({from}, {to}); draw(); [barsDrawn.length, .../(\\d+) of (\\d+) operations/.exec(element('status').textContent).slice(1).map(Number)]"
+        ))
+    };
+    let close = look(900_000, 1_100_000);
+    assert_eq!(close, json!([close[0], close[0], close[0]]), "bars, and the two counts");
+    let calls = run.events.iter().filter(|it| it["topic"] == "CLIENT" && it["event"] == "call");
+    let whole = look(0, run.events.last().map_or(0, time) + 1000);
+    assert_eq!(whole, json!([whole[0], whole[0], calls.count()]));
 }

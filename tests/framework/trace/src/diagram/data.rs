@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{
     cuts::{self, LinkCut},
     lanes::{Lane, Lanes},
-    messages::Messages,
+    messages::{Messages, Route},
     once::{Interner, Strings},
     spans::{self, Operation, Span},
     suspects::{self, Suspect},
@@ -23,6 +23,7 @@ pub struct Said {
     pub(super) rows: Interner<Row>,
     pub(super) states: Interner<State>,
     pub(super) fates: Interner<Fate>,
+    pub(super) routes: Interner<Route>,
 }
 
 /// All data of the page except the interned contents, which are in [`Said`].
@@ -126,8 +127,8 @@ impl Page {
             seed: trace.header.seed.to_string(),
             clock: trace.header.clock,
             broken: trace.broken.iter().map(|(line, _)| *line).collect(),
-            ineffective: trace.events.len() - order.len(),
-            messages: Messages::new(order, lanes, said),
+            ineffective: trace.events_of_crashed_instances().count(),
+            messages: Messages::new(trace, order, lanes, said),
             spans: Vec::new(),
             cuts: Vec::new(),
             operations: spans::find_client_operations(order.iter().copied(), &mut said.strings),

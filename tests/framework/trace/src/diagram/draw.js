@@ -109,7 +109,7 @@ function draw() {
   if (!isCrowded) drawSpans(pen, range);
   const arrows = drawMessages(pen, messagesInView, isCrowded ? 0.28 : 1);
   if (isCrowded) drawSpans(pen, range);
-  drawOperations(pen, range);
+  const bars = drawOperations(pen, range);
   drawFolds(pen, range);
   const marks = drawMarks(pen, range);
   drawTerms(pen);
@@ -119,16 +119,17 @@ function draw() {
   pen.restore();
   drawGutter(pen);
   drawOverview(range);
-  updateStatusLine(arrows, marks, performance.now() - startTime);
+  updateStatusLine(arrows, marks, bars, performance.now() - startTime);
   document.dispatchEvent(new Event("drawn"));
 }
 
-// Updates the status line with how many of the visible messages and events were drawn. The browser
-// test reads the same numbers.
-function updateStatusLine(arrows, marks, milliseconds) {
+// Updates the status line with how many of the visible messages, events and operations were drawn.
+// The browser test reads the same numbers.
+function updateStatusLine(arrows, marks, bars, milliseconds) {
   const formatDrawnCount = (what, { drawn, visible }) => `${drawn} of ${visible} ${what}`;
   const zoomHint = arrows.drawn < arrows.visible || marks.drawn < marks.visible ? " · zoom in for the rest" : "";
-  element("status").textContent = `${formatDrawnCount("messages", arrows)} and ${formatDrawnCount("events", marks)} drawn in ${milliseconds.toFixed(1)} ms${zoomHint}`;
+  const operationCount = bars.visible ? `, ${formatDrawnCount("operations", bars)}` : "";
+  element("status").textContent = `${formatDrawnCount("messages", arrows)}${operationCount} and ${formatDrawnCount("events", marks)} drawn in ${milliseconds.toFixed(1)} ms${zoomHint}`;
   Object.assign(document.body.dataset, { messages: arrows.drawn, messagesVisible: arrows.visible, marks: marks.drawn,
     marksVisible: marks.visible, ms: milliseconds.toFixed(1) });
 }
@@ -216,15 +217,19 @@ function drawDashedFrame(pen, span, left, width) {
   pen.lineWidth = 1;
 }
 
+// Draws the clients' operations. Returns how many are in view, and how many of those have a bar.
 function drawOperations(pen, range) {
   barsDrawn = [];
   const lane = data.lanes.findIndex((other) => other.kind === "clients");
-  if (!isVisible(lane) || !topicShown[data.topics.indexOf("CLIENT")]) return;
+  if (!isVisible(lane) || !topicShown[data.topics.indexOf("CLIENT")]) return { drawn: 0, visible: 0 };
+  let visible = 0;
   const rowRightEdges = new Float64Array(rows).fill(-1), rings = [];
   operations.forEach((operation, at) => {
     const [from, to] = [positionOfEvent(operation.from), operation.to === null ? endPosition() : positionOfEvent(operation.to)];
     const isSelected = view.selected !== null && (view.selected === operation.from || view.selected === operation.to);
-    if (to < range.from || from > range.to || (!isSelected && x(to) < rowRightEdges[rowOf[at]])) return;
+    if (to < range.from || from > range.to) return;
+    visible++;
+    if (!isSelected && x(to) < rowRightEdges[rowOf[at]]) return;
     const left = Math.max(x(from), GUTTER_WIDTH - 9), width = Math.max(1.5, Math.min(x(to), view.width + 9) - left);
     const top = laneTop[lane] + 7 + rowOf[at] * 11;
     rowRightEdges[rowOf[at]] = left + width + 0.5;
@@ -237,6 +242,7 @@ function drawOperations(pen, range) {
   });
   rings.forEach(([left, y, colour]) => drawRingAroundMark(pen, left, y, colour));
   pen.font = FONT;
+  return { drawn: barsDrawn.length, visible };
 }
 
 // If marks overlap, draw only the most important one. This limits their number to what fits on the

@@ -87,9 +87,10 @@ impl Lanes {
     }
 }
 
-/// Returns the servers that events name, followed by those that only receive messages.
+/// Returns the servers that the test has created or that events name, followed by those that only
+/// receive messages.
 fn all_server_names(trace: &Trace) -> Vec<String> {
-    let mut servers = trace.servers();
+    let mut servers = trace.servers_and(&trace.created_servers);
     for name in trace.events.iter().filter_map(|event| event.text(Name::To)) {
         if !servers.iter().any(|known| known == name) {
             servers.push(name.to_owned());

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::{Said, lanes::Lanes};
-use crate::{Event, Message, Name};
+use crate::{Event, Message, Name, Trace};
 
 /// Marks a sender or receiver that has no lane.
 const NO_LANE: i64 = -1;
@@ -24,27 +24,37 @@ pub(super) struct Messages {
     pub(super) abandoned: Vec<usize>,
     /// An index into [`Said::fates`](super::Said).
     pub(super) fate: Vec<usize>,
-    pub(super) from: Vec<i64>,
-    pub(super) to: Vec<i64>,
-    pub(super) method: Vec<usize>,
+    /// An index into [`Said::routes`](super::Said).
+    pub(super) route: Vec<usize>,
     pub(super) bytes: Vec<u64>,
     /// The fields of the request and of its reply.
     pub(super) says: Vec<usize>,
     pub(super) answer: Vec<usize>,
     /// Why the message was lost.
     pub(super) why: Vec<usize>,
-    /// The route, such as `from 0 to 2`, and the message's sequence number among those of its kind
-    /// on that route. A schedule identifies the message by these. The number is stored as the
-    /// difference from that of the previous message, which compresses better.
-    pub(super) way: Vec<usize>,
+    /// The message's sequence number among those of its route, by which a schedule identifies it.
+    /// It is stored as the difference from that of the previous message, which compresses better.
     pub(super) number: Vec<i128>,
 }
 
+/// What all requests of one method from one sender to one receiver have in common.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
+pub(super) struct Route {
+    /// The lanes of the sender and the receiver.
+    from: i64,
+    to: i64,
+    /// String indexes of the method, and of a text such as `from 0 to 2`.
+    method: usize,
+    way: usize,
+}
+
 impl Messages {
-    pub(super) fn new(events: &[&Event], lanes: &Lanes, said: &mut Said) -> Self {
-        let Said { strings, fates, .. } = said;
+    pub(super) fn new(trace: &Trace, events: &[&Event], lanes: &Lanes, said: &mut Said) -> Self {
+        let Said { strings, fates, routes, .. } = said;
         let (mut columns, mut last, mut last_number) = (Messages::default(), 0, 0);
-        for message in crate::Messages::new(events.iter().copied()).list {
+        // These come last, so that the other events keep their indexes.
+        let notices = trace.events.iter().filter(|event| event.is_undeliverable_notice());
+        for message in crate::Messages::new(events.iter().copied().chain(notices)).list {
             let Message { from, to, sent, .. } = message;
             let later = |at: Option<usize>| at.map_or(0, |at| at - sent);
             let lane = |name| {
@@ -62,11 +72,14 @@ impl Messages {
             columns.reply.push(later(message.replied));
             columns.back.push(later(message.returned));
             columns.lost.push(later(message.dropped));
-            columns.abandoned.push(later(message.given_up));
-            columns.from.push(lane(from));
-            columns.to.push(lane(to));
-            columns.method.push(strings.intern(text(Some(sent), Name::Method)));
-            columns.way.push(strings.intern(&*format!("from {from} to {to}")));
+            // No reply to an undeliverable request exists that its caller could have missed.
+            columns.abandoned.push(later(message.given_up.filter(|_| !message.is_undeliverable)));
+            columns.route.push(routes.intern(&Route {
+                from: lane(from),
+                to: lane(to),
+                method: strings.intern(text(Some(sent), Name::Method)),
+                way: strings.intern(&*format!("from {from} to {to}")),
+            }));
             let number = i128::from(message.number);
             columns.number.push(number - std::mem::replace(&mut last_number, number));
             columns.bytes.push(events[sent].number(Name::Bytes).unwrap_or(0));

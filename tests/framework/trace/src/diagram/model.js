@@ -19,11 +19,12 @@ const element = (id) => document.getElementById(id);
  * @typedef {[term: number, role: number, vote: number, commit: number, log: number]} State
  * @typedef {Record<"t" | "line" | "row", number[]>} Events
  * @typedef {Record<"topic" | "lane" | "state" | "name" | "label" | "detail", number>} Row
- * @typedef {Record<"send" | "deliver" | "late" | "reply" | "back" | "lost" | "abandoned" | "fate" | "from" | "to" | "method" | "bytes" | "says" | "answer" | "why" | "way" | "number", number[]>} Messages
+ * @typedef {Record<"send" | "deliver" | "late" | "reply" | "back" | "lost" | "abandoned" | "fate" | "route" | "from" | "to" | "method" | "bytes" | "says" | "answer" | "why" | "way" | "number", number[]>} Messages
  * @typedef {"returned" | "undeliverable" | "request_lost" | "reply_lost" | "request_under_way" | "unanswered" | "reply_under_way"} Fate
  * @typedef {{ sender: number, receiver: number, from: number, to: number | null }} LinkCut
  * @typedef {{ part: string, test: string, seed: string, clock: string, broken: number[], ineffective: number, lanes: Lane[], topics: string[], strings: string[],
- *   events: Events, rows: Row[], states: State[], fates: Fate[], messages: Messages, spans: Span[], cuts: LinkCut[], operations: Operation[], failure: number | null,
+ *   events: Events, rows: Row[], states: State[], fates: Fate[], routes: Record<"from" | "to" | "method" | "way", number>[],
+ *   messages: Messages, spans: Span[], cuts: LinkCut[], operations: Operation[], failure: number | null,
  *   suspects: { at: number, why: string }[], folds: { from: number, to: number, text: string }[], history: string | null }} Run
  * @typedef {Record<"t" | "line", Float64Array> & { topic: Uint16Array, lane: Int16Array, state: Int32Array } & Record<"name" | "label" | "detail", number[]>} Columns
  */
@@ -75,6 +76,7 @@ function loadRunData(page) {
   data = page;
   ({ strings, spans, operations } = data);
   messages = { ...withAbsoluteEventIndexes(data.messages), number: Array.from(runningTotals(data.messages.number)) };
+  for (const column of ["from", "to", "method", "way"]) messages[column] = messages.route.map((route) => data.routes[route][column]);
   COUNT = data.events.t.length;
   const eventColumn = (column) => data.events.row.map((row) => data.rows[row][column]);
   ev = {
@@ -187,7 +189,7 @@ function eventsByLane(isWanted) {
 
 // Client operations overlap, so each gets the first free row. If all rows are taken, they share the
 // last one.
-const OPERATION_ROWS_MAX = 6;
+const OPERATION_ROWS_MAX = 20;
 // Returns a row number for each client operation, so that overlapping operations get separate rows
 // while rows are free. An operation with a wrong answer has a row of its own, below the others.
 function assignOperationRows() {
@@ -197,7 +199,7 @@ function assignOperationRows() {
     const [from, to] = [plain[operation.from], operation.to === null ? Infinity : plain[operation.to]];
     const freeRow = rowEnds.findIndex((last) => last <= from);
     const row = freeRow >= 0 ? freeRow : Math.min(rowEnds.length, OPERATION_ROWS_MAX - 1);
-    rowEnds[row] = to;
+    rowEnds[row] = Math.max(to, rowEnds[row] ?? 0);
     return row;
   });
   let nextRow = rowEnds.length;

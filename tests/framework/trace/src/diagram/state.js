@@ -71,8 +71,8 @@ const FATE_DESCRIPTIONS = {
 
 // Returns a message's route and method, such as `0 → 1: request_vote`.
 function messageTitle(m) {
-  const laneName = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
-  return `${laneName(messages.from[m])} → ${laneName(messages.to[m])}: ${strings[messages.method[m]]}`;
+  const [, from, to] = /^from (.*) to (.*)$/s.exec(strings[messages.way[m]]);
+  return `${from || "?"} → ${to || "?"}: ${strings[messages.method[m]]}`;
 }
 
 // Describes each step of a message.
@@ -97,7 +97,7 @@ function eventLines(at) {
 function operationLines(index) {
   const operation = operations[index];
   const answerTimeText = operation.to === null ? "not answered" : `answered at ${formatSeconds(ev.t[operation.to])}`;
-  const output = operation.to === null ? [] : strings[ev.detail[operation.to]].split("\n").filter((text) => text.startsWith("output"));
+  const output = operation.to === null ? [] : strings[ev.detail[operation.to]].split("\n").filter((text) => /^(output|why)/.test(text));
   return [`${strings[operation.client]}: ${strings[operation.text]}`, `called at ${formatSeconds(ev.t[operation.from])}, ${answerTimeText}`,
     ...strings[ev.detail[operation.from]].split("\n").filter((text) => text.startsWith("value")), ...output];
 }

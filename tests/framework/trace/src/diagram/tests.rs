@@ -136,7 +136,8 @@ fn the_events_of_a_call_form_one_message() {
     assert_eq!(messages["reply"], json!([2, 0]));
     assert_eq!(messages["back"], json!([3, 0]));
     assert_eq!(messages["lost"], json!([0, 1]));
-    assert_eq!(messages["from"], json!([0, -1]));
+    assert_eq!(messages["route"], json!([0, 1]));
+    assert_eq!([&page["routes"][0]["from"], &page["routes"][1]["from"]], [0, -1]);
     let why = usize::try_from(messages["why"][1].as_u64().expect("a number")).expect("small");
     assert_eq!(page["strings"][why], "request lost");
 }
@@ -277,10 +278,21 @@ fn a_server_is_in_a_minority_while_its_links_to_a_majority_are_cut() {
     assert_eq!(page["cuts"][5], json!({"sender": 2, "receiver": 0, "from": 6, "to": null}));
 }
 
+/// If the first server of an unwritten lab panics, the others have no events.
+#[test]
+fn a_server_that_never_started_has_a_lane() {
+    let group = json!({"t": 0, "topic": "TEST", "event": "group", "servers": "0,1,2"});
+    let page = page_data_of_events(&[group, server_event(0, "1", "NET", "disconnect")]);
+    let lanes = page["lanes"].as_array().expect("a list").iter().map(|lane| &lane["name"]);
+    assert_eq!(lanes.collect::<Vec<_>>(), ["0", "1", "2"]);
+}
+
 #[test]
 fn every_message_has_a_fate() {
     for (steps, fate) in [
         (&[][..], "request_under_way"),
+        (&["undeliverable"], "undeliverable"),
+        (&["undeliverable", "give up", "drop"], "undeliverable"),
         (&["deliver"], "unanswered"),
         (&["deliver", "reply"], "reply_under_way"),
         (&["deliver", "reply", "return", "deliver late"], "returned"),

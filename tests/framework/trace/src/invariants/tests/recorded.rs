@@ -19,6 +19,7 @@ fn first_bad_event_on_clock(clock: Clock, events: &[Value]) -> Option<(usize, St
         header,
         events: events.iter().map(event_from_json).collect(),
         payloads: Vec::new(),
+        created_servers: Vec::new(),
         broken: Vec::new(),
     };
     find_first_bad_event(&trace).map(|found| (found.event, found.why))
