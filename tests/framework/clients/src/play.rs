@@ -1,5 +1,6 @@
 //! Client calls in `lab play`. In a schedule, such a call is written as `put x 1`, for example.
 
+use run_protocol::schedule::DecisionOutcome;
 use simulator::Lock;
 use std::sync::Arc;
 
@@ -38,6 +39,27 @@ impl Call {
 
 fn syntax_error(text: &str) -> String {
     format!("expected a call such as `put x 1`, `append x 1` or `get x`, but found `{text}`")
+}
+
+/// Traces a client's request to the shard controller, and returns its outcome. `answer` makes the
+/// request, and returns the number of the resulting configuration, or the reason for a refusal.
+pub async fn trace_controller_call(
+    client: &str,
+    call: &str,
+    answer: impl Future<Output = Result<u64, String>>,
+) -> DecisionOutcome {
+    super::trace_command_call(client, call);
+    match answer.await {
+        Ok(num) => {
+            let output = format!("configuration {num}");
+            super::trace_command_return(client, call, &format_args!("{output}"));
+            DecisionOutcome::Done(output)
+        }
+        Err(why) => {
+            tracing::trace!(target: "tests", topic = "CLIENT", client, op = call, key = "", output = "refused", why, "return");
+            DecisionOutcome::Refused(why)
+        }
+    }
 }
 
 /// Calls that have not returned yet. Their writes may already have taken effect, and another client

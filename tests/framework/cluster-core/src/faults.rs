@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use run_protocol::schedule::DecisionOutcome;
 use simulator::{Fault, TimedActionKind};
 
 use super::Cluster;
@@ -61,6 +62,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// disconnected in the meantime. Does nothing if `time` is `None`.
     pub(super) fn recover_later(&self, i: usize, time: Option<Duration>) {
         let Some(time) = time else { return };
+        self.slots.lock().list[i].is_recovery_planned = true;
         let (group, changes) = (self.weak_handle(), self.connection_change_count(i));
         tokio::spawn(async move {
             tokio::time::sleep(time).await;
@@ -96,14 +98,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             let (group, sim, fault) = (self.weak_handle(), self.sim.clone(), *fault);
             tokio::spawn(async move {
                 sim.wait_until_due(&due).await;
-                match (group(), target) {
-                    (Some(cluster), FaultTarget::Server(i)) => {
-                        cluster.inject_server_fault(i, Some(fault));
-                    }
-                    (Some(cluster), FaultTarget::Link(i, j)) => {
-                        cluster.inject_link_fault((i, j), fault);
-                    }
-                    (None, _) => {}
+                if !group().is_some_and(|cluster| cluster.inject_timed_fault(target, fault)) {
+                    sim.record_action_outcome(&due, DecisionOutcome::Redundant);
                 }
             });
         }
@@ -116,6 +112,30 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 }
             });
         }
+    }
+
+    /// Injects a fault, and returns whether it has changed anything or will do so when it ends.
+    fn inject_timed_fault(&self, target: FaultTarget, fault: Fault) -> bool {
+        let conditions = || (0..self.len()).map(|i| self.condition_of(i)).collect::<Vec<_>>();
+        let before = conditions();
+        match target {
+            FaultTarget::Server(i) => self.inject_server_fault(i, Some(fault)),
+            FaultTarget::Link(i, j) => self.inject_link_fault((i, j), fault),
+        }
+        matches!(fault, Fault::Crash(Some(_)) | Fault::Cut(Some(_)) | Fault::NewDisk(_))
+            || conditions() != before
+    }
+
+    /// Returns everything about server `i` that a fault can change.
+    fn condition_of(&self, i: usize) -> ServerCondition {
+        let reaches = |&j: &usize| {
+            self.is_alive(j) && self.endpoint_name(i, j).is_some_and(|end| self.net.is_enabled(end))
+        };
+        let running = self.is_alive(i).then(|| {
+            (self.incarnation(i), self.is_connected(i), (0..self.len()).filter(reaches).collect())
+        });
+        let is_recovery_planned = self.slots.lock().list[i].is_recovery_planned;
+        ServerCondition { running, is_recovery_planned }
     }
 
     /// Returns the server (`0`) or the link (`0 to 2`) that a line of a schedule refers to, or
@@ -147,6 +167,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             });
         }
     }
+}
+
+/// The part of a server's state that faults change.
+#[derive(PartialEq)]
+struct ServerCondition {
+    /// A live server's incarnation, whether it is connected, and the live servers that it reaches.
+    running: Option<(u64, bool, Vec<usize>)>,
+    is_recovery_planned: bool,
 }
 
 /// The server, or the link from one server to another, that a scheduled fault affects.

@@ -35,6 +35,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         tracing::trace!(target: "tests", topic = "NET", server = self.name(i), "{what}");
         let slot = &mut self.slots.lock().list[i];
         (slot.connected, slot.changes) = (connected, slot.changes + 1);
+        slot.is_recovery_planned = false;
     }
 
     /// Enables or disables the RPC endpoint from server `i` to server `j`, if server `i` has ever

@@ -421,6 +421,10 @@ pub struct RunRecord {
     /// The tasks of a run that has reached its time limit, with the most suspicious first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tasks: Vec<crate::TaskLocation>,
+    /// What became of each decision of the schedule, in its order. Empty unless the run was traced
+    /// with [`TraceMode::Picture`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outcomes: Vec<crate::schedule::DecisionOutcome>,
 }
 
 impl RunRecord {

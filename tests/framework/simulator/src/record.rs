@@ -1,7 +1,7 @@
 //! Sends a run's final record.
 
 use run_protocol::{
-    Failure, FailureKind, RunMessage, RunRecord, RunSpec, THREADS_FORBIDDEN_MESSAGE,
+    Failure, FailureKind, RunMessage, RunRecord, RunSpec, THREADS_FORBIDDEN_MESSAGE, TraceMode,
 };
 
 use crate::{
@@ -54,6 +54,10 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
             .map(str::to_owned),
         judgement: sim.judgement(failure.is_some()),
         tasks: sim.shared.stalled_tasks.lock().clone(),
+        outcomes: sim
+            .followed_schedule()
+            .filter(|_| matches!(spec.trace, TraceMode::Picture(_)))
+            .map_or_else(Vec::new, |played| played.outcomes_at_end(sim.now())),
         failure,
         sections: sim.sections(),
         seconds: sim.now().as_secs_f64(),

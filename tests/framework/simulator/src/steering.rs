@@ -3,9 +3,11 @@
 use std::{fmt::Display, time::Duration};
 
 use labrpc::{Latency, Network};
-use run_protocol::Clock;
+use run_protocol::{Clock, schedule::DecisionOutcome};
 
-use crate::{AllowedFaults, Fault, TimedAction, TimedActionKind, context::Sim};
+use crate::{
+    AllowedFaults, Fault, TimedAction, TimedActionKind, context::Sim, scheduler::FollowedSchedule,
+};
 
 impl Sim {
     /// Creates a network on this run's clock.
@@ -62,9 +64,12 @@ impl Sim {
     /// actions that it is responsible for, waits for each with [`Sim::wait_until_due`], and
     /// performs it.
     pub fn timed_actions(&self) -> Vec<TimedAction> {
-        let played =
-            self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.followed_schedule());
-        if let Some(played) = played { played.timed_actions() } else { Vec::new() }
+        self.followed_schedule().map_or_else(Vec::new, FollowedSchedule::timed_actions)
+    }
+
+    /// Returns the schedule that the run follows, if any.
+    pub(crate) fn followed_schedule(&self) -> Option<&FollowedSchedule> {
+        self.shared.scheduler.as_ref()?.followed_schedule()
     }
 
     /// Waits until the time of a scheduled action, and records that the action happens.
@@ -75,6 +80,14 @@ impl Sim {
         }
     }
 
+    /// Records what has become of an action that was due, for `lab play` to show. Until then, a
+    /// fault counts as done, and a call as waiting.
+    pub fn record_action_outcome(&self, due: &TimedAction, outcome: DecisionOutcome) {
+        if let Some(played) = self.followed_schedule() {
+            played.record_action_outcome(due, outcome);
+        }
+    }
+
     /// Returns the start time of a search that begins in the middle of a run. Server faults are
     /// possible immediately at that time.
     pub fn search_start_time(&self) -> Option<Duration> {
@@ -82,12 +95,13 @@ impl Sim {
     }
 
     /// Returns each client with its scheduled calls, in order of time. The clients are in the order
-    /// of their first calls, which gives them their numbers in the run. The exception is `extra
-    /// client`, which `lab play` adds. It comes last, so that the others keep their numbers.
+    /// of their first calls, which gives them their numbers in the run. The exceptions are `extra
+    /// client`, `extra client 2` and so on, which `lab play` adds. They come last and in this
+    /// order, so that adding one changes no other client's number.
     pub fn scheduled_calls_by_client(&self) -> Vec<(String, Vec<(TimedAction, String)>)> {
         let mut clients: Vec<(String, Vec<(TimedAction, String)>)> = Vec::new();
         let mut timetable = self.timed_actions();
-        timetable.sort_by_key(|due| (due.subject == "extra client", due.at));
+        timetable.sort_by_key(|due| (extra_client_number(&due.subject), due.at));
         for due in timetable {
             let TimedActionKind::Call(text) = &due.act else { continue };
             let (subject, call) = (due.subject.clone(), (due.clone(), text.clone()));
@@ -103,7 +117,7 @@ impl Sim {
     /// as an error in that line of the schedule.
     #[track_caller]
     pub fn refuse_scheduled_call(&self, due: &TimedAction, why: impl Display) -> ! {
-        if let Some(played) = self.shared.scheduler.as_ref().and_then(|it| it.followed_schedule()) {
+        if let Some(played) = self.followed_schedule() {
             let text = played.line_of_action(due);
             tracing::trace!(target: "tests", topic = "TEST", text, %why, "invalid line");
         }
@@ -128,7 +142,7 @@ impl Sim {
     /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
     /// the number.
     pub fn scheduled_server_count(&self) -> Option<usize> {
-        self.shared.scheduler.as_ref()?.followed_schedule()?.server_count()
+        self.followed_schedule()?.server_count()
     }
 
     /// Returns whether the test may inject this fault, e.g. `crash`, into the server. A schedule
@@ -170,18 +184,25 @@ impl Sim {
     }
 }
 
+/// Returns 1 for `extra client`, 2 for `extra client 2` and so on, and `None` for any other name.
+fn extra_client_number(name: &str) -> Option<u64> {
+    let number = name.strip_prefix("extra client")?;
+    if number.is_empty() { Some(1) } else { number.trim().parse().ok() }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn clients_are_numbered_by_their_first_calls_and_the_extra_client_comes_last() {
+    async fn clients_are_numbered_by_their_first_calls_and_extra_clients_come_last() {
         let sim = Sim::new_with_schedule(
-            "extra client at 1 ms: calls a\nclient 0 at 3 ms: calls b\nclient at 2 ms: calls c\n",
+            "extra client 2 at 0 ms: calls d\nextra client at 1 ms: calls a\n\
+             client 0 at 3 ms: calls b\nclient at 2 ms: calls c\n",
         );
         let clients = sim.scheduled_calls_by_client();
         let names: Vec<_> = clients.iter().map(|(name, _)| name).collect();
-        assert_eq!(names, ["client", "client 0", "extra client"]);
+        assert_eq!(names, ["client", "client 0", "extra client", "extra client 2"]);
     }
 
     /// The whole schedule is played, with each client's calls in order of time. The schedule lists
@@ -205,12 +226,7 @@ mod tests {
             sim.wait_until_due(due).await;
             assert_eq!(sim.now(), due.at);
         }
-        let played = sim
-            .shared
-            .scheduler
-            .as_ref()
-            .and_then(|scheduler| scheduler.followed_schedule())
-            .expect("it is played");
+        let played = sim.followed_schedule().expect("it is played");
         assert_eq!(
             played.unreached_decisions(),
             ["x 1 from 0 to 1: lost"],

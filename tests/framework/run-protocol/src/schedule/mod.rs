@@ -22,8 +22,10 @@
 
 mod decision;
 mod list;
+mod outcome;
 mod shrinking;
 
 pub use decision::{Decision, DecisionError, ScheduleAction};
 pub use list::{BYTES_MAX, ParseError, Schedule};
+pub use outcome::DecisionOutcome;
 pub use shrinking::ListShrinker;

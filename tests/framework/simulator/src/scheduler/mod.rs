@@ -20,8 +20,9 @@ use run_protocol::{
 
 use crate::{lock::Lock, slow_peers::group_of};
 
+pub(crate) use self::played::FollowedSchedule;
+use self::search::ScheduleSearch;
 pub use self::timetable::{TimedAction, TimedActionKind};
-use self::{played::FollowedSchedule, search::ScheduleSearch};
 
 /// A fault that a schedule applies to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

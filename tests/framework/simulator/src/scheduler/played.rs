@@ -2,17 +2,17 @@
 
 use std::{ops::Range, time::Duration};
 
-use run_protocol::schedule::{Schedule, ScheduleAction};
+use run_protocol::schedule::{Decision, DecisionOutcome, Schedule, ScheduleAction};
 use tokio::time::Instant;
 
 use crate::lock::Lock;
 
-/// A schedule that a run is following, and which of its decisions have taken effect.
+/// A schedule that a run is following, and what has become of its decisions.
 #[derive(Debug)]
 pub(crate) struct FollowedSchedule {
     pub(super) schedule: Schedule,
-    /// Which of the schedule's decisions have taken effect.
-    pub(super) met: Lock<Vec<bool>>,
+    /// The outcome of each decision so far, with the time at which it was recorded.
+    outcomes: Lock<Vec<(DecisionOutcome, Duration)>>,
     /// The periods in which a server is slow, each with its index in the schedule.
     slow: Vec<(usize, String, Range<Duration>)>,
     needs_names: bool,
@@ -24,7 +24,7 @@ const SLOW_SERVER_MESSAGE_DELAY: Duration = Duration::from_millis(20);
 
 impl FollowedSchedule {
     pub(super) fn new(schedule: Schedule) -> Self {
-        let met = Lock::new(vec![false; schedule.decisions().len()]);
+        let outcomes = Lock::new(vec![Default::default(); schedule.decisions().len()]);
         let decisions = schedule.decisions().iter().enumerate();
         let slow = decisions
             .filter(|(_, decision)| decision.verb == ScheduleAction::Slow)
@@ -35,7 +35,7 @@ impl FollowedSchedule {
         let slow: Vec<_> = slow.collect();
         let needs_names = !slow.is_empty()
             || schedule.decisions().iter().any(|decision| decision.subject_and_time().is_none());
-        FollowedSchedule { schedule, met, slow, needs_names, start: Instant::now() }
+        FollowedSchedule { schedule, outcomes, slow, needs_names, start: Instant::now() }
     }
 
     /// Returns the time on the run's clock.
@@ -61,7 +61,7 @@ impl FollowedSchedule {
             when.contains(&now) && (server == from || server == to)
         };
         let (place, ..) = self.slow.iter().find(is_meant)?;
-        self.met.lock()[*place] = true;
+        self.set_outcome(*place, DecisionOutcome::Done(String::new()));
         Some(SLOW_SERVER_MESSAGE_DELAY)
     }
 
@@ -69,8 +69,34 @@ impl FollowedSchedule {
     /// decision as having taken effect. Returns `None` if the schedule has no such decision.
     pub(super) fn use_decision(&self, about: &str, verb: ScheduleAction) -> Option<Duration> {
         let (place, time) = self.schedule.find_decision(about, verb)?;
-        self.met.lock()[place] = true;
+        self.set_outcome(place, DecisionOutcome::Done(String::new()));
         Some(time)
+    }
+
+    /// Records the outcome of the decision at index `place` of the schedule.
+    pub(super) fn set_outcome(&self, place: usize, outcome: DecisionOutcome) {
+        self.outcomes.lock()[place] = (outcome, self.now());
+    }
+
+    /// Returns the outcome of each decision of a run that ends at the time `end`.
+    pub(crate) fn outcomes_at_end(&self, end: Duration) -> Vec<DecisionOutcome> {
+        use DecisionOutcome::{Done, Queued, Unreached, Waiting};
+        let outcomes = self.outcomes.lock();
+        let all = || self.schedule.decisions().iter().zip(outcomes.iter());
+        let client = |call: &Decision| Some(call.subject_and_time()?.0.to_owned());
+        let is_blocked = |call| {
+            all().any(|(other, (outcome, _))| *outcome == Waiting && client(other) == client(call))
+        };
+        let at_end = all().map(|(decision, (outcome, since))| match (decision.verb, outcome) {
+            (ScheduleAction::Waits | ScheduleAction::Again, Done(_))
+                if *since + decision.time > end =>
+            {
+                Waiting
+            }
+            (ScheduleAction::Calls, Unreached) if is_blocked(decision) => Queued,
+            _ => outcome.clone(),
+        });
+        at_end.collect()
     }
 
     /// Returns the longest message delay in this run.
@@ -91,9 +117,12 @@ impl FollowedSchedule {
     /// Returns the decisions that the run never reached, because the code under test has changed or
     /// a name has a typo.
     pub(crate) fn unreached_decisions(&self) -> Vec<String> {
-        let met = self.met.lock();
-        let decisions = self.schedule.decisions().iter().zip(met.iter());
-        decisions.filter(|(_, met)| !**met).map(|(decision, _)| decision.to_string()).collect()
+        let outcomes = self.outcomes.lock();
+        let decisions = self.schedule.decisions().iter().zip(outcomes.iter());
+        decisions
+            .filter(|(_, (outcome, _))| *outcome == DecisionOutcome::Unreached)
+            .map(|(decision, _)| decision.to_string())
+            .collect()
     }
 
     /// Prints a note for each decision that never took effect. Called when the run ends.

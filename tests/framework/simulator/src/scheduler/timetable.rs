@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use run_protocol::schedule::{Decision, ScheduleAction};
+use run_protocol::schedule::{Decision, DecisionOutcome, ScheduleAction};
 
 use super::{Fault, played::FollowedSchedule};
 
@@ -43,7 +43,16 @@ impl FollowedSchedule {
 
     /// Records that the action happens now.
     pub(crate) fn record_action_start(&self, due: &TimedAction) {
-        self.met.lock()[due.place] = true;
+        let outcome = match due.act {
+            TimedActionKind::Fault(_) => DecisionOutcome::Done(String::new()),
+            TimedActionKind::Call(_) => DecisionOutcome::Waiting,
+        };
+        self.record_action_outcome(due, outcome);
+    }
+
+    /// Records what has become of the action.
+    pub(crate) fn record_action_outcome(&self, due: &TimedAction, outcome: DecisionOutcome) {
+        self.set_outcome(due.place, outcome);
     }
 
     /// Returns whether the schedule gives any server a new disk.

@@ -3,6 +3,7 @@
 use clients::play::{Call, PendingCalls};
 use labrpc::Latency;
 use linearizability::kv::Op;
+use run_protocol::schedule::DecisionOutcome;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
 use crate::harness::{Client, Config, Settings};
@@ -46,7 +47,8 @@ async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
                 let call =
                     Call::parse(&text).unwrap_or_else(|why| sim.refuse_scheduled_call(&due, why));
                 unanswered.record_call_start(number, &call);
-                run_scheduled_call(&mut client, &call).await;
+                let answer = run_scheduled_call(&mut client, &call).await;
+                sim.record_action_outcome(&due, DecisionOutcome::Done(answer));
                 unanswered.record_call_return(number);
             }
         });
@@ -57,11 +59,12 @@ async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
     cfg.finish();
 }
 
-/// Makes one call of the schedule through `client`.
-async fn run_scheduled_call(client: &mut Client, Call { op, key, value }: &Call) {
+/// Makes one call of the schedule through `client`, and returns the answer to a Get in quotes.
+async fn run_scheduled_call(client: &mut Client, Call { op, key, value }: &Call) -> String {
     match op {
-        Op::Get => drop(client.get(key).await),
+        Op::Get => return format!("'{}'", client.get(key).await),
         Op::Put => client.put(key, value).await,
         Op::Append => client.append(key, value).await,
     }
+    String::new()
 }

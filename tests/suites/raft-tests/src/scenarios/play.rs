@@ -1,5 +1,6 @@
 //! The tests that `lab play` runs. Faults and client requests come only from a schedule.
 
+use run_protocol::schedule::DecisionOutcome;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
 use crate::harness::{Config, Settings, Value};
@@ -48,8 +49,9 @@ async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
         tokio::spawn(async move {
             for (due, call) in calls {
                 cfg.sim().wait_until_due(&due).await;
-                if let Err(why) = run_scheduled_call(&cfg, &call) {
-                    cfg.sim().refuse_scheduled_call(&due, why);
+                match run_scheduled_call(&cfg, &call) {
+                    Ok(outcome) => cfg.sim().record_action_outcome(&due, outcome),
+                    Err(why) => cfg.sim().refuse_scheduled_call(&due, why),
                 }
             }
         });
@@ -60,7 +62,7 @@ async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
 
 /// Runs one call of a schedule. `start a` submits the command to every server that believes it is
 /// the leader, and `start a on 2` submits it only to server 2.
-fn run_scheduled_call(cfg: &Config, call: &str) -> Result<(), String> {
+fn run_scheduled_call(cfg: &Config, call: &str) -> Result<DecisionOutcome, String> {
     let command = call.strip_prefix("start ").ok_or_else(|| {
         format!("expected a call such as `start a` or `start a on 0`, but found `{call}`")
     })?;
@@ -77,8 +79,14 @@ fn run_scheduled_call(cfg: &Config, call: &str) -> Result<(), String> {
             }
         },
     };
-    for i in servers {
-        cfg.start_on(i, Value::Text(command.trim().to_owned()));
-    }
-    Ok(())
+    let accept = |i| {
+        let (index, _, is_leader) = cfg.start_on(i, Value::Text(command.trim().to_owned()))?;
+        is_leader.then(|| format!("entry {index} on server {i}"))
+    };
+    let accepted: Vec<String> = servers.clone().filter_map(accept).collect();
+    Ok(match servers.len() {
+        _ if !accepted.is_empty() => DecisionOutcome::Done(accepted.join(", ")),
+        1 => DecisionOutcome::Refused(format!("server {} is not the leader", servers.start)),
+        _ => DecisionOutcome::Refused("no server is the leader".to_owned()),
+    })
 }

@@ -1,11 +1,12 @@
 //! The shard controller test that `lab play` runs. Faults and client requests come only from a
 //! schedule.
 
+use clients::play::trace_controller_call;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
 use crate::{
-    common::N_SHARDS,
-    harness::{Client, Config, Settings, group},
+    common::{N_SHARDS, NEWEST},
+    harness::{Answer, Clerk, Config, Settings, group},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -24,18 +25,20 @@ async fn play_4a(sim: Sim) {
         tokio::spawn(async move {
             for (due, call) in calls {
                 sim.wait_until_due(&due).await;
-                clients::trace_command_call(&name, &call);
-                let Some(made) = run_scheduled_call(&mut client, &call).await else {
-                    sim.refuse_scheduled_call(&due, format!(
-                        "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, with a shard from 0 to 9 and a group above 0, but it is `{call}`"
-                    ));
+                let answer = async {
+                    let Some(answer) = run_scheduled_call(client.inner_clerk(), &call).await else {
+                        sim.refuse_scheduled_call(&due, format!(
+                            "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, with a shard from 0 to 9 and a group above 0, but it is `{call}`"
+                        ));
+                    };
+                    let made = match answer? {
+                        Some(made) => made,
+                        None => client.query_newest_config().await,
+                    };
+                    clients::trace_configuration(made.num, &made.shards);
+                    Ok(made.num)
                 };
-                clients::trace_configuration(made.num, &made.shards);
-                clients::trace_command_return(
-                    &name,
-                    &call,
-                    &format_args!("configuration {}", made.num),
-                );
+                sim.record_action_outcome(&due, trace_controller_call(&name, &call, answer).await);
             }
         });
     }
@@ -43,19 +46,19 @@ async fn play_4a(sim: Sim) {
     cfg.finish_test();
 }
 
-/// Runs one call of a schedule, and returns the configuration that it created or read. Returns
-/// `None` if the call cannot be parsed.
-async fn run_scheduled_call(client: &mut Client, call: &str) -> Option<crate::common::Config> {
+/// Runs one call of a schedule, and returns the controller's answer. Returns `None` if the call
+/// cannot be parsed.
+async fn run_scheduled_call(clerk: &mut dyn Clerk, call: &str) -> Option<Answer> {
     let words: Vec<&str> = call.split_whitespace().collect();
     let number = |place: usize| words.get(place)?.parse::<u64>().ok();
     let gid = |place: usize| number(place).filter(|gid| *gid > 0);
     match (words.first().copied()?, words.len()) {
-        ("query", 1) => Some(client.query_newest_config().await),
-        ("join", 2) => Some(client.join(group(gid(1)?, &[&format!("server-{}", words[1])])).await),
-        ("leave", 2) => Some(client.leave(&[gid(1)?]).await),
+        ("query", 1) => Some(Ok(Some(clerk.query(NEWEST).await))),
+        ("join", 2) => Some(clerk.join(group(gid(1)?, &[&format!("server-{}", words[1])])).await),
+        ("leave", 2) => Some(clerk.leave(&[gid(1)?]).await),
         ("move", 3) => {
             let shard = words[1].parse().ok().filter(|shard| *shard < N_SHARDS)?;
-            Some(client.move_shard(shard, gid(2)?).await)
+            Some(clerk.move_shard(shard, gid(2)?).await)
         }
         _ => None,
     }

@@ -120,6 +120,12 @@ impl<S: Solution> Harness<S> {
             .all_group_indices()
             .into_iter()
             .for_each(|group| config.register_restart_callback(group));
+        let weak = Arc::downgrade(&config.shared);
+        config.shared.controller.set_restart_function(move |i| {
+            if let Some(shared) = weak.upgrade() {
+                start_controller_server::<S>(&shared.controller, i);
+            }
+        });
         config.all_group_indices().into_iter().for_each(|group| config.start_group(group));
         config.shared.net.reliable(reliability == Reliability::Reliable);
         config
@@ -256,6 +262,12 @@ impl<S: Solution> Harness<S> {
     /// Returns the name prefix of the controller servers that all groups and clerks query.
     pub(crate) fn controller_name_prefix(&self) -> &'static str {
         self.shared.asked
+    }
+
+    /// Creates a clerk of the controller, whose requests come from `owner`.
+    pub(crate) fn make_clerk_for_changes(&self, owner: &str) -> Box<dyn ControllerClerk> {
+        let (_, ends) = self.shared.ends.make_controller_endpoints(owner, self.shared.asked);
+        S::Controller::adapter().new_clerk(&ends)
     }
 
     /// Allocates a number for a new client, and creates a clerk that queries the controller whose

@@ -1,8 +1,9 @@
 //! The test that `lab play` runs with two groups and their controller. Faults and client requests
 //! come only from a schedule.
 
-use clients::play::{Call, PendingCalls};
+use clients::play::{Call, PendingCalls, trace_controller_call};
 use linearizability::kv::Op;
+use run_protocol::schedule::DecisionOutcome;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
 use crate::harness::{Client, Config, Settings};
@@ -23,7 +24,8 @@ async fn play_4b(sim: Sim) {
         tokio::spawn(async move {
             for (due, text) in calls {
                 cfg.sim().wait_until_due(&due).await;
-                if run_if_join_or_leave(&cfg, &text).await {
+                if let Some(outcome) = run_if_join_or_leave(&cfg, client.name(), &text).await {
+                    cfg.sim().record_action_outcome(&due, outcome);
                     continue;
                 }
                 let call = Call::parse(&text).unwrap_or_else(|why| {
@@ -35,7 +37,8 @@ async fn play_4b(sim: Sim) {
                     )
                 });
                 unanswered.record_call_start(number, &call);
-                run_scheduled_call(&mut client, &call).await;
+                let answer = run_scheduled_call(&mut client, &call).await;
+                cfg.sim().record_action_outcome(&due, DecisionOutcome::Done(answer));
                 unanswered.record_call_return(number);
             }
         });
@@ -46,24 +49,32 @@ async fn play_4b(sim: Sim) {
     cfg.end_without_crashes();
 }
 
-/// Runs `text` if it is a join or a leave, and returns whether it was.
-async fn run_if_join_or_leave(cfg: &Config, text: &str) -> bool {
-    let Some((what, gid)) = text.split_once(' ') else { return false };
-    let meant = cfg
-        .all_group_indices()
-        .into_iter()
-        .find(|&group| cfg.group(group).gid.to_string() == gid.trim());
-    let Some(group) = meant.filter(|_| matches!(what, "join" | "leave")) else { return false };
-    clients::trace_command_call("tester", text);
-    let made = if what == "join" { cfg.join(&[group]).await } else { cfg.leave(&[group]).await };
-    clients::trace_command_return("tester", text, &format_args!("configuration {}", made.num));
-    true
+/// Runs `text` if it is a join or a leave, and returns its outcome. The tester makes the request,
+/// unless it still waits for the answer to another. Then `client` asks the controller itself.
+async fn run_if_join_or_leave(cfg: &Config, client: &str, text: &str) -> Option<DecisionOutcome> {
+    let (what, gid) = text.split_once(' ').filter(|(what, _)| matches!(*what, "join" | "leave"))?;
+    let group = cfg.shared.groups.iter().find(|group| group.gid.to_string() == gid.trim())?;
+    let (mut tester, mut own) = (cfg.shared.changes.try_lock(), None);
+    let (name, clerk) = match &mut tester {
+        Ok(clerk) => ("tester", &mut **clerk),
+        Err(_) => (client, own.insert(cfg.make_clerk_for_changes(client))),
+    };
+    let answer = async {
+        let answer = match what {
+            "join" => clerk.join([(group.gid, group.server_names())].into()).await?,
+            _ => clerk.leave(&[group.gid]).await?,
+        };
+        Ok(cfg.configuration_after_change(what, Ok(answer), &mut **clerk).await.num)
+    };
+    Some(trace_controller_call(name, text, answer).await)
 }
 
-async fn run_scheduled_call(client: &mut Client, Call { op, key, value }: &Call) {
+/// Makes one call of the schedule through `client`, and returns the answer to a Get in quotes.
+async fn run_scheduled_call(client: &mut Client, Call { op, key, value }: &Call) -> String {
     match op {
-        Op::Get => drop(client.get(key).await),
+        Op::Get => return format!("'{}'", client.get(key).await),
         Op::Put => client.put(key, value).await,
         Op::Append => client.append(key, value).await,
     }
+    String::new()
 }
