@@ -51,10 +51,11 @@ pub(crate) const DEMO_FILE: &str = "docs/demo.html";
 
 /// The schedule files that the documentation's examples replay, each with the lab whose test it is
 /// for.
-const EXAMPLE_SCHEDULE_FILES: [(Lab, &str); 3] = [
+const EXAMPLE_SCHEDULE_FILES: [(Lab, &str); 4] = [
     (Lab::RAFT, "docs/examples/figure-8.schedule"),
     (Lab::RAFT, "docs/pages/2C.schedule"),
     (Lab::KVRAFT, "docs/pages/3A.schedule"),
+    (Lab::KVRAFT, "docs/pages/3B.schedule"),
 ];
 
 /// Returns the handout's chapters that are not about one particular lab.
