@@ -181,7 +181,7 @@ impl PlayPage {
         self.visit.wait_for(&format!("triedSchedules.length > {tries}"));
         self.assert_no_errors();
         assert!(
-            !self.is_true("answer.never.includes(lastItem(runRequest.lines).text)"),
+            !self.is_true("document.querySelector('#lines li:last-child.never')"),
             "the fault was chosen in the menu, but the run never reached it"
         );
     }

@@ -251,10 +251,19 @@ impl BrowserPage {
     /// covers it.
     #[track_caller]
     pub fn click(&mut self, selector: &str) {
+        self.click_with(selector, 1, |_| {});
+    }
+
+    /// Like [`BrowserPage::click`], but clicks `count` times in quick succession, and calls
+    /// `while_pressed` before each release of the button.
+    #[track_caller]
+    pub fn click_with(&mut self, selector: &str, count: u32, while_pressed: impl Fn(&mut Self)) {
         let (x, y) = self.centre_of_element(selector);
-        for kind in ["mousePressed", "mouseReleased"] {
-            let how = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
-            self.call_devtools("Input.dispatchMouseEvent", how);
+        for click in 1..=count {
+            let how = |kind| json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": click });
+            self.call_devtools("Input.dispatchMouseEvent", how("mousePressed"));
+            while_pressed(self);
+            self.call_devtools("Input.dispatchMouseEvent", how("mouseReleased"));
         }
     }
 

@@ -1,6 +1,9 @@
 //! Saves a run as a test in the suite for the user's own tests.
 
-use std::{fs, io, path::Path};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
 
 use run_protocol::{TestCase, course::MY_TESTS_SUITE, shell::variables_for_make_command};
 
@@ -51,6 +54,9 @@ pub(crate) fn save_run_as_test(
     if file.exists() {
         return Err(error(format!("{} already exists", file.display())));
     }
+    if let Some(other) = file_that_defines(&names.test, &list.with_file_name(""))? {
+        return Err(error(format!("{} already has a test {}", other.display(), names.test)));
+    }
     let text = fs::read_to_string(&list)?;
     let with_module = add_module_to_suite_source(&text, &names.module, suite).ok_or_else(|| {
         error(format!(
@@ -62,6 +68,20 @@ pub(crate) fn save_run_as_test(
     fs::write(&file, test_module_source(case, suite, run.seed, &names))?;
     fs::write(&list, with_module)?;
     Ok(format!("make test-{} TEST={}{}", case.part, names.test, variables_for_make_command()))
+}
+
+/// Returns the source file in `folder` that has a test with this name. Different titles can give
+/// the same name, and only one test of a name would run.
+fn file_that_defines(test: &str, folder: &Path) -> io::Result<Option<PathBuf>> {
+    for entry in fs::read_dir(folder)? {
+        let file = entry?.path();
+        if file.extension().is_some_and(|kind| kind == "rs")
+            && fs::read_to_string(&file)?.contains(&format!("\"{test}\""))
+        {
+            return Ok(Some(file));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the suite's source with one more module, or `None` if the source does not have the

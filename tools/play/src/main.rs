@@ -6,6 +6,7 @@
 //! | `cli` | parses the command line |
 //! | `program` | finds the test and runs it with a schedule |
 //! | `reading` | reads a trace while it is being written |
+//! | `results` | says what became of each line of a schedule |
 //! | `find` | searches for a fault that causes a failure, from a given time onward |
 //! | `live` | rebuilds the code whenever a file is saved |
 //! | `server` | handles HTTP requests |
@@ -34,6 +35,7 @@ mod page;
 mod pages;
 mod program;
 mod reading;
+mod results;
 mod server;
 mod stage;
 mod steps;

@@ -35,6 +35,7 @@ use crate::{
     faults::{Fault, faults_to_offer},
     page,
     program::{InitialRun, RunRequest, RunResponse, TestProgram},
+    results::{LineResult, ResultKind},
     steps::Step,
 };
 
@@ -171,8 +172,19 @@ impl<'a> ExtendableRun<'a> {
         let mut news = json!({ "answer": answer, "data": data });
         // Reset the measured wall time, so that the same sources always produce the same page.
         news["answer"]["milliseconds"] = 0.into();
-        let has_text = added.step.is_some_and(|step| !step.text.is_empty());
-        if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| has_text) {
+        // The page already has the lines, in the order of their results.
+        for result in news["answer"]["results"].as_array_mut().into_iter().flatten() {
+            *result = json!({ "kind": result["kind"], "text": result["text"] });
+        }
+        // The text of a step would be wrong, unless a failure has ended the run before the step.
+        let is_wasted = |result: &&LineResult| {
+            result.kind == ResultKind::Never
+                && added.lines.lines().any(|line| line.trim() == result.line)
+        };
+        if added.step.is_some()
+            && answer.failure.is_none()
+            && let Some(LineResult { line, .. }) = answer.results.iter().find(is_wasted)
+        {
             return Err(io::Error::other(format!(
                 "a step adds this line to the schedule, but the line had no effect on the run: {line}"
             )));

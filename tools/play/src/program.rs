@@ -19,12 +19,10 @@ use trace::{EventKind, Trace};
 use crate::{
     cli,
     reading::TraceReader,
+    results::{LineResult, results_of_lines},
     stage::StageFacts,
     steps::{self, Step},
 };
-
-/// The prefix of the note that a run prints for each schedule line that had no effect.
-const UNUSED_LINE_NOTE: &str = "note: this line of the schedule was never reached: ";
 
 /// The size limit for a schedule, in bytes. It is ten times the size of all random decisions in the
 /// longest test.
@@ -100,9 +98,9 @@ impl LineError {
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct RunResponse {
     /// The run's failure message, or `None` if it passed.
-    failure: Option<String>,
-    /// The lines of the schedule that had no effect in this run.
-    never: Vec<String>,
+    pub(crate) failure: Option<String>,
+    /// What became of each line of the requested schedule.
+    pub(crate) results: Vec<LineResult>,
     /// The first invalid line. If this is set, there is no run to show.
     pub(crate) error: Option<LineError>,
     stage: StageFacts,
@@ -290,15 +288,9 @@ impl TestProgram {
         let spec = RunSpec { play: FaultSelection::Schedule(schedule), strict: true, ..usual };
         let ended = child::run(self.suite.command().into(), &spec, None).await;
         let trace = reading.finish_reading().await?;
-        let output = ended.output.text();
         let answer = RunResponse {
             failure: ended.record.failure.map(failure_message),
-            never: output
-                .lines()
-                .filter_map(|line| line.strip_prefix(UNUSED_LINE_NOTE))
-                .filter(|line| request.schedule.contains(line))
-                .map(str::to_owned)
-                .collect(),
+            results: results_of_lines(&request.schedule, ended.record.outcomes, &trace),
             error: None,
             stage: StageFacts::new(&trace),
             data: String::new(),

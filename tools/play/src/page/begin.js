@@ -14,7 +14,7 @@ function initialDisplayTime() {
   return messageIndex < 0 ? 0 : (plain[messages.send[messageIndex]] + plain[messages.deliver[messageIndex]]) / 2;
 }
 
-const EXAMPLE_REQUESTS = { 2: "start a", raft1: "start a", 3: "put x 1", "4A": "join 1", "4B": "put x 1" };
+const EXAMPLE_REQUESTS = { 2: "start a", raft1: "start a", 3: "put x 1", "4A": "join 3", "4B": "put a 1" };
 element("call").value = EXAMPLE_REQUESTS[initialRunSettings.part] ?? EXAMPLE_REQUESTS[initialRunSettings.part[0]] ?? "";
 
 // Gives the diagram the height that remains below the stage (the picture of the servers).
@@ -32,10 +32,10 @@ document.addEventListener("theme", () => { clearStage(); showStage(); });
 // Brings back the schedules that were tried before a reload, and runs the one that was shown.
 async function restoreTriedSchedules(stored) {
   triedSchedules.splice(0, Infinity, ...stored.triedSchedules);
-  ({ current, buildNumber, isCodeBuilt } = stored);
+  ({ current, visits, buildNumber, isCodeBuilt } = stored);
   // The first run has replaced them in the storage, and the user may reload again at once.
   storeTriedSchedules();
-  await rerunTriedSchedule(() => stored.current);
+  await enqueue(() => runTriedSchedule(stored.current));
 }
 
 const storedSchedules = isSaved ? null : loadTriedSchedules(), randomDecisionCount = initialRunSettings.randomDecisions.split("\n").length - 1;

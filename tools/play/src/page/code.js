@@ -16,6 +16,7 @@ async function pollForRebuilds() {
     const isBuilt = !news.is_building && !news.errors, isKnown = news.number === buildNumber && isBuilt;
     seen = news.number;
     if (isKnown) continue;
+    await clickOver;
     buildNumber = news.number;
     forgetSearch();
     showTriedSchedules();

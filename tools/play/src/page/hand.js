@@ -13,13 +13,18 @@ function nameOfMessage(m, isReply) {
   return isReply ? `reply to ${name}` : name;
 }
 
-// Returns the menu items for a message, as pairs of a label and a schedule line.
-const messageActions = (m, isReply) => [
-  ["drop it", `${nameOfMessage(m, isReply)}: lost`],
-  ["delay it by 100 ms", `${nameOfMessage(m, isReply)}: waits 100 ms`],
-  ["delay it by a second", `${nameOfMessage(m, isReply)}: waits 1000 ms`],
-  ...(isReply ? [] : [["deliver it again 400 ms later", `${nameOfMessage(m, false)}: again after 400 ms`]]),
-];
+// Returns the menu items for a message, as pairs of a label and a schedule line. It omits faults that
+// would have no effect, because the message is undeliverable or already has a fault of that kind.
+function messageActions(m, isReply) {
+  if (fateOf(m) === "undeliverable") return [];
+  const name = nameOfMessage(m, isReply), withoutDuration = (text) => text.replace(/[\d.]+ ?m?s$/, "");
+  return [
+    ["drop it", `${name}: lost`],
+    ["delay it by 100 ms", `${name}: waits 100 ms`],
+    ["delay it by a second", `${name}: waits 1000 ms`],
+    ...(isReply ? [] : [["deliver it again 400 ms later", `${name}: again after 400 ms`]]),
+  ].filter(([, line]) => !runRequest.lines.some(({ text, isOn }) => isOn && withoutDuration(text) === withoutDuration(line)));
+}
 
 function serverActions(lane) {
   const name = data.lanes[lane].name, known = serverStateAt(lane, playbackState.now), at = `${name} at ${formatNextMillisecond()}`;
@@ -35,6 +40,8 @@ function serverActions(lane) {
 }
 
 function linkActions(one, other) {
+  // A server that is down or cut off has no links, and gets all of them back when it returns.
+  if ([one, other].map((lane) => serverStateAt(lane, playbackState.now)).some(({ isDown, isCut }) => isDown || isCut)) return [];
   const actionForDirection = (from, to) => {
     const [a, b] = [data.lanes[from].name, data.lanes[to].name], isCut = isLinkCut(from, to, playbackState.now);
     return [`${isCut ? "restore" : "cut"} ${shortServerName(from)} → ${shortServerName(to)}`, `${a} to ${b} at ${formatNextMillisecond()}: ${isCut ? "reconnect" : "cut"}`];
@@ -58,7 +65,7 @@ async function openMenu(event, title, list, details = []) {
     button.title = text;
     button.addEventListener("click", () => addLinesAndRun(text));
     return button;
-  }), ...(isSaved ? [createTextElement("small", OTHER_FAULTS_ADVICE)] : []));
+  }), createTextElement("small", !list.length ? "No fault would have an effect here." : isSaved ? OTHER_FAULTS_ADVICE : ""));
   actionMenu.hidden = false;
   const box = actor.getBoundingClientRect(), left = Math.max(8, Math.min(box.right + 6, window.innerWidth - actionMenu.offsetWidth - 8));
   // If the menu does not fit on the right, open it below, so that it does not hide its target.
@@ -88,8 +95,17 @@ document.addEventListener("click", (event) => { if (!actionMenu.contains(event.t
 element("ask").addEventListener("submit", (event) => {
   event.preventDefault();
   const clientCall = element("call").value.trim();
-  if (clientCall) addLinesAndRun(`extra client at ${formatNextMillisecond()}: calls ${clientCall}`);
+  if (clientCall) addLinesAndRun(`${nextExtraClient()} at ${formatNextMillisecond()}: calls ${clientCall}`);
 });
+
+// Returns the name of a new client. Each request needs its own, because a client waits for its answer.
+function nextExtraClient() {
+  const numbers = runRequest.lines.map(({ text }) => /^extra client ?(\d*) at /.exec(text)).filter(Boolean).map(([, number]) => Number(number || 1));
+  // The schedule does not yet have the requests whose runs are pending.
+  lastExtraClient = Math.max(lastExtraClient, ...numbers) + 1;
+  return lastExtraClient === 1 ? "extra client" : `extra client ${lastExtraClient}`;
+}
+let lastExtraClient = 0;
 
 // --- The end of an arrow in the diagram can be dragged to a later moment ---
 

@@ -2,7 +2,8 @@
 // repeats the run from its beginning.
 /**
  * @typedef {{ text: string, isOn: boolean }} Line
- * @typedef {{ failure: string | null, never: string[], error: { line: number, why: string } | null, stage: StageFacts, milliseconds: number }} Answer
+ * @typedef {{ line: string, kind: "done" | "refused" | "waiting" | "never" | "unknown", text: string }} LineResult
+ * @typedef {{ failure: string | null, results: LineResult[], error: { line: number, why: string } | null, stage: StageFacts, milliseconds: number }} Answer
  *   The result of a run, from `program.rs`.
  * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, randomDecisions: string, testCommand: string,
  *   outline: Step, isSaved: boolean, moment: number | null }}
@@ -30,6 +31,26 @@ const requestBodyOf = (lines, more = {}) => `{"seed":${runRequest.seed},${JSON.s
 let turn = Promise.resolve();
 const enqueue = (work) => (turn = turn.catch(() => {}).then(work));
 
+// Resolves once no click is in progress. The page must not change between the press and the release
+// of a button, or the click would be lost. A press often starts a run, by ending the edit of a line.
+let clickOver = Promise.resolve();
+window.addEventListener("pointerdown", () => {
+  const listening = new AbortController();
+  clickOver = new Promise((done) => {
+    // The click follows the release at once, so wait for the next task.
+    const finish = () => { listening.abort(); setTimeout(done); };
+    for (const name of ["pointerup", "pointercancel", "contextmenu"]) window.addEventListener(name, finish, { capture: true, signal: listening.signal });
+    window.addEventListener("blur", finish, { signal: listening.signal });
+  });
+}, true);
+
+// A double click acts once. Only undo, redo, − and + are meant to be clicked in quick succession.
+document.addEventListener("click", (event) => {
+  if (event.detail <= 1 || !(/** @type {Element} */ (event.target)).closest("#script button:not(.group > *), #choices button")) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, true);
+
 /** @type {AbortController | null} Cancels the run that the page is waiting for. */
 let runInProgress = null;
 
@@ -46,14 +67,18 @@ async function runWithNewestCode(lines) {
   }
 }
 
+const RUNNING = "running …";
 // Runs the schedule and shows the result. `about` describes the change, and `at` returns the time
 // to show.
 async function runScheduleAndShowResult(lines, about, at = () => playbackState.now) {
   const startTime = performance.now();
+  await clickOver;
   forgetSearch();
-  if (!isSaved) showPendingOutcome("running …");
+  if (!isSaved) showPendingOutcome(RUNNING);
   try {
     const runResult = await runWithNewestCode(lines);
+    await clickOver;
+    forgetFailureToSave();
     runRequest.lines = lines;
     answer = runResult.answer;
     shownRun = runResult.number ?? 0;
@@ -120,12 +145,16 @@ async function addLinesAndRun(about, added = parseScheduleLines(about)) {
   // A saved page may apply the action at another time, and a step may start later. In both cases,
   // jump to the time at which the new run diverges from the previous one.
   function timeToShow() {
-    if (view.parted === null) return playbackState.now;
+    // A refused request may change nothing but the length of the run.
+    if (view.parted === null || answer.results.at(-1)?.kind === "refused" && !isSaved) return playbackState.now;
     // Without playback, show the first effect at once.
     if (prefersReducedMotion.matches) return view.parted;
     return isSaved || added.length > 1 ? view.parted - 1 : playbackState.now;
   }
   await editScheduleAndRun(about, (lines) => lines.push(...added), timeToShow);
+  // Show the new line's result, and the request field below it, without scrolling the whole page.
+  const hiddenPixels = element("lines").getBoundingClientRect().bottom + 34 - document.querySelector("#script footer").getBoundingClientRect().top;
+  element("script").scrollTop += Math.max(0, hiddenPixels);
   if (!answer.error && !prefersReducedMotion.matches) setPlaying(true);
 }
 
@@ -148,7 +177,7 @@ function showSchedule() {
   element("count").textContent = `${serverCount} server${serverCount === 1 ? "" : "s"}`;
   element("fewer").disabled = serverCount <= 1;
   element("more").disabled = serverCount >= SERVERS_MAX;
-  element("lines").replaceChildren(...runRequest.lines.map(createScheduleLineElement));
+  showScheduleLines();
   element("empty").hidden = runRequest.lines.length > 0;
   updateButtonsThatNeedRun();
   showSteps();
@@ -159,7 +188,9 @@ function showSchedule() {
 // Enables the buttons that act on the displayed run, if it belongs to the schedule and the code.
 function updateButtonsThatNeedRun() {
   const isOutdated = document.body.classList.contains("outdated");
-  for (const button of document.querySelectorAll("#keeping button")) button.toggleAttribute("disabled", isOutdated);
+  // These buttons wait for a run that is in progress.
+  const isRunning = element("outcome").textContent === RUNNING;
+  for (const button of document.querySelectorAll("#keeping button")) button.toggleAttribute("disabled", isOutdated && !isRunning);
   // A search would only find the failure that the run already has.
   finder.disabled = !finding && (isOutdated || answer.failure !== null);
 }
@@ -168,32 +199,55 @@ function updateButtonsThatNeedRun() {
 // text.
 const LINE_ROW_CHARACTERS = 34;
 
-function createScheduleLineElement(line, place) {
-  const { text, isOn } = line, toggled = { text, isOn: !isOn };
+/** @type {WeakMap<Line, HTMLLIElement>} */
+const lineElements = new WeakMap();
+
+// Shows each line with its result. An unchanged line keeps its element, because the user may be
+// typing in it.
+function showScheduleLines() {
+  const list = element("lines"), focused = /** @type {HTMLElement} */ (document.activeElement), results = [...answer.results];
+  const items = runRequest.lines.map((line) => lineElements.get(line) ?? lineElements.set(line, createScheduleLineElement(line)).get(line));
+  [...list.children].filter((item) => !items.includes(item)).forEach((item) => item.remove());
+  runRequest.lines.forEach((line, place) => {
+    if (list.children[place] !== items[place]) list.insertBefore(items[place], list.children[place] ?? null);
+    // A saved page may have recorded the lines in another order.
+    const found = line.isOn ? results.findIndex((result) => result.line === line.text) : -1;
+    updateScheduleLineElement(items[place], line, place, found < 0 ? null : results.splice(found, 1)[0]);
+  });
+  if (list.contains(focused)) focused.focus();
+}
+
+/** @type {(line: Line) => HTMLLIElement} */
+function createScheduleLineElement(line) {
+  const { text, isOn } = line;
   const item = document.createElement("li"), box = document.createElement("input"), words = document.createElement("textarea"), away = createTextElement("button", "✕");
-  Object.assign(box, { type: "checkbox", checked: isOn, title: "enable or disable this line" });
+  Object.assign(box, { type: "checkbox", title: "enable or disable this line" });
   Object.assign(words, { value: text, rows: Math.ceil(text.length / LINE_ROW_CHARACTERS), spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });
-  words.setAttribute("aria-label", `Line ${place + 1} of the schedule`);
   Object.assign(away, { type: "button", title: "remove this line" });
-  box.addEventListener("change", () => replaceLineAndRun(`${isOn ? "without" : "with"} ${text}`, line, toggled));
+  box.addEventListener("change", () => replaceLineAndRun(`${isOn ? "without" : "with"} ${text}`, line, { text, isOn: !isOn }));
   words.addEventListener("change", () => replaceLineAndRun(words.value, line, ...parseScheduleLines(words.value).map((one) => ({ ...one, isOn: isOn && one.isOn }))));
   words.addEventListener("keydown", (event) => {
-    if (event.key === "Enter") { event.preventDefault(); words.blur(); } else moveScheduleLineOnKeyPress(event, place);
+    if (event.key === "Enter") { event.preventDefault(); words.blur(); } else moveScheduleLineOnKeyPress(event, runRequest.lines.indexOf(line));
   });
-  // The second click of a double click would hit the line that has moved up.
-  away.addEventListener("click", (event) => { if (event.detail <= 1) replaceLineAndRun(`without ${text}`, line); });
+  away.addEventListener("click", () => replaceLineAndRun(`without ${text}`, line));
+  item.append(box, words, away, document.createElement("small"));
+  return item;
+}
+
+/** @type {(item: any, line: Line, place: number, result: LineResult | null) => void} */
+function updateScheduleLineElement(item, line, place, result) {
+  const { text, isOn } = line, [box, words, away, note] = item.children, isWrong = answer.error?.line === place + 1;
+  box.checked = isOn;
+  if (words !== document.activeElement) words.value = text;
+  words.setAttribute("aria-label", `Line ${place + 1} of the schedule`);
   // On a saved page, no line can be edited, and a line can go only if the page has the resulting run.
   words.disabled = box.disabled = away.disabled = isSaved;
   if (isSaved) {
-    isRunInSavedPage(withLineReplaced(line, [toggled])).then((isThere) => { box.disabled = !isThere; });
+    isRunInSavedPage(withLineReplaced(line, [{ text, isOn: !isOn }])).then((isThere) => { box.disabled = !isThere; });
     isRunInSavedPage(withLineReplaced(line, [])).then((isThere) => { away.disabled = !isThere; });
   }
-  item.append(box, words, away);
-  const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.line === place + 1;
-  item.className = [!isOn && "off", isNever && "never", isWrong && "wrong"].filter(Boolean).join(" ");
-  if (isWrong) item.append(createTextElement("small", answer.error.why));
-  if (isNever) item.append(createTextElement("small", "had no effect in this run"));
-  return item;
+  item.className = isWrong ? "wrong" : isOn ? result?.kind ?? "" : "off";
+  note.textContent = isWrong ? answer.error.why : result?.kind === "done" ? `done${result.text && `: ${result.text}`}` : result?.text ?? "";
 }
 
 function moveScheduleLineOnKeyPress(event, place) {

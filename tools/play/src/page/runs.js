@@ -48,14 +48,17 @@ async function findRunInSavedPage(lines) {
   if (!path) throw new Error(`this saved page does not contain a run with that schedule. ${OTHER_FAULTS_ADVICE}`);
   const news = path.reduce((parent, { runs, at }) => rebuildRunFromDifference(parent, runs, at), firstRun);
   const sharedStrings = path.length ? await decompressEmbeddedLine((await embeddedLines).length - 1) : {};
-  return { answer: news.answer, data: { ...news.data, ...sharedStrings }, number: path.at(-1)?.number ?? 0 };
+  const recorded = [...enabledLineTexts(parseScheduleLines(initialRunSettings.schedule)), ...path.flatMap(({ texts }) => texts)];
+  const results = news.answer.results.map((result, place) => ({ ...result, line: recorded[place] }));
+  return { answer: { ...news.answer, results }, data: { ...news.data, ...sharedStrings }, number: path.at(-1)?.number ?? 0 };
 }
+/** @type {(lines: Line[]) => string[]} */
+const enabledLineTexts = (lines) => lines.filter(({ isOn }) => isOn).map(({ text }) => text);
 const isRunInSavedPage = async (lines) => (await pathToEmbeddedRun(lines)) !== null;
 
 // Returns the children that lead from the first run to the run with this schedule, or null if the
 // page lacks that run.
 async function pathToEmbeddedRun(lines) {
-  const enabledLineTexts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text);
   const [wanted, first] = [lines, parseScheduleLines(initialRunSettings.schedule)].map((some) => new Set(enabledLineTexts(some)));
   return [...first].every((text) => wanted.has(text)) ? pathWithAddedLines(0, [...wanted].filter((text) => !first.has(text))) : null;
 }
@@ -69,7 +72,7 @@ async function pathWithAddedLines(number, wanted) {
     const texts = added.split("\n").filter(Boolean);
     if (!texts.every((text) => wanted.includes(text))) continue;
     const rest = await pathWithAddedLines(first + at, wanted.filter((text) => !texts.includes(text)));
-    if (rest) return [{ runs, at, number: first + at }, ...rest];
+    if (rest) return [{ runs, at, texts, number: first + at }, ...rest];
   }
   return null;
 }
@@ -97,19 +100,27 @@ function rebuildRunFromDifference(before, packed, at) {
 }
 
 // Returns those of the menu actions `acts` that are available. A saved page contains runs only for
-// certain times, so it moves each action to the next such time, or else to the last one.
+// certain times and messages, so it moves each action to the next of those, or else to the last one.
+// The label then names the other time or message.
 async function availableActions(acts) {
   if (!isSaved) return acts;
   const { lines } = await childRunsOf(shownRun);
   return acts.flatMap(([words, text]) => {
     const requestedAction = splitNumberFromLine(text), alike = lines.filter((line) => splitNumberFromLine(line).rest === requestedAction.rest);
     const found = alike.find((line) => splitNumberFromLine(line).number >= requestedAction.number) ?? alike.at(-1);
-    return found ? [[words, found]] : [];
+    return found ? [[found === text ? words : labelOfSubstitute(words, found), found]] : [];
   });
+}
+
+// Returns the label for a line that replaces the one that `words` describes.
+/** @type {(words: string, line: string) => string} */
+function labelOfSubstitute(words, line) {
+  const [, message] = /^((?:reply to )?\w+ \d+) from /.exec(line) ?? [];
+  return message ? `${words.replace(/\bit\b/, "a similar one")} (${message})` : `${words} (at ${formatSeconds(splitNumberFromLine(line).number * 1000)})`;
 }
 
 // Splits a schedule line into its number (a time or a message number) and the remaining text.
 function splitNumberFromLine(text) {
-  const [number] = /(?<= at )\d+(?= ms: )|(?<=^(?:reply to )?\w+ )\d+(?= from )/.exec(text) ?? [""];
-  return { number: Number(number), rest: text.replace(number, "") };
+  const pattern = /(?<= at )\d+(?= ms: )|(?<=^(?:reply to )?\w+ )\d+(?= from )/;
+  return { number: Number(pattern.exec(text)?.[0]), rest: text.replace(pattern, "") };
 }

@@ -9,9 +9,21 @@ function download(name, text, type) {
   setTimeout(() => URL.revokeObjectURL(link.href), 1000);
 }
 
-/** Does `work`, and shows the text that it returns, or why it failed. @type {(work: () => Promise<string>) => Promise<void>} */
+// Does `work` once the pending changes have run, and shows the text that it returns, or why it failed.
+/** @type {(work: () => Promise<string>) => Promise<void>} */
 async function keepAndReport(work) {
-  element("kept").textContent = await work().catch((error) => (error.name === "AbortError" ? "" : `Not saved: ${error.message}`));
+  await enqueue(() => {});
+  try {
+    if (document.body.classList.contains("outdated")) throw new Error(element("outcome").textContent);
+    Object.assign(element("kept"), { textContent: await work(), className: "" });
+  } catch (error) {
+    Object.assign(element("kept"), { textContent: error.name === "AbortError" ? "" : `Not saved: ${error.message}`, className: "failed" });
+  }
+}
+
+// Removes the reason why an earlier run was not saved.
+function forgetFailureToSave() {
+  if (element("kept").className === "failed") Object.assign(element("kept"), { textContent: "", className: "" });
 }
 
 // The test's own random decisions belong to the run as much as the user's lines do.
@@ -26,10 +38,11 @@ element("copy").addEventListener("click", () => keepAndReport(async () => {
   return "Copied. Paste it into a terminal in your workspace.";
 }));
 
-element("save").addEventListener("click", () => {
+element("save").addEventListener("click", () => keepAndReport(async () => {
   const file = `${initialRunSettings.test}.schedule`;
   download(file, `# ${replayCommand(file)}\n${fullSchedule()}`, "text/plain");
-});
+  return `Saved as ${file}.`;
+}));
 
 /** @type {AbortController | null} Cancels the building of a page. */
 let savingPage = null;
@@ -42,6 +55,7 @@ async function savePage(faults) {
   const body = requestBodyOf(runRequest.lines, { faults, moment: playbackState.now, description: currentStep().text });
   const stop = createTextElement("button", "stop"), progress = createTextElement("span", "Running … ");
   stop.addEventListener("click", () => savingPage.abort());
+  forgetFailureToSave();
   element("kept").replaceChildren(progress, stop);
   for await (const { done, all, page, failed } of updatesOf(await post("page", body, savingPage.signal))) {
     if (failed) throw new Error(failed);

@@ -146,8 +146,9 @@ function messageDisappearanceTime(m) {
 
 // Returns how far a request or its reply has travelled, or null while the request is being handled.
 function messageProgressAt(m, moment) {
-  const [sent, delivered, replied, , lost] = messageEventTimes(m), until = seenUntil[m];
-  const progressBetween = (from, to, isReply) => ({ share: Math.min(1, (moment - from) / (to - from || 1)), isReply, isLost: lost !== null });
+  const [sent, delivered, replied] = messageEventTimes(m), until = seenUntil[m];
+  const isLost = ["undeliverable", "request_lost", "reply_lost"].includes(fateOf(m));
+  const progressBetween = (from, to, isReply) => ({ share: Math.min(1, (moment - from) / (to - from || 1)), isReply, isLost });
   if (delivered === null) return progressBetween(sent, until, false);
   if (moment < delivered) return { ...progressBetween(sent, delivered, false), isLost: false };
   return replied === null || moment < replied ? null : progressBetween(replied, until, true);
@@ -267,8 +268,9 @@ function showClients(now) {
   operations.forEach((operation, at) => { if (operation.from < now) lastOperationByClient.set(strings[operation.client], at); });
   element("clients").replaceChildren(...[...lastOperationByClient].sort().map(([client, at]) => {
     const operation = operations[at], isOver = operation.to !== null && operation.to < now, item = document.createElement("li");
-    const output = isOver ? fieldsOf(operation.to).output ?? "" : "", value = fieldsOf(operation.from).value;
-    item.append(createTextElement("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, isOver ? `✓ ${output}` : "… waiting for an answer");
+    const { output = "", why } = isOver ? fieldsOf(operation.to) : {}, value = fieldsOf(operation.from).value;
+    const result = !isOver ? "… waiting for an answer" : why ? `${output}: ${why}` : `✓ ${output}`;
+    item.append(createTextElement("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, result);
     return item;
   }));
 }

@@ -43,6 +43,7 @@ function goToMoment(moment) {
     redraw();
   }
   element("moment").textContent = `At ${formatSeconds(playbackState.now)}`;
+  element("what").replaceChildren();
   showCursor();
   showStage();
 }

@@ -6,6 +6,8 @@
  */
 const triedSchedules = [];
 let current = -1;
+// The indexes of the schedules in the order in which they were shown. Undo and redo move `position`.
+let visits = { indexes: [], position: -1 };
 
 // Describes who led in the displayed run, and until when.
 function describeLeaders() {
@@ -24,6 +26,7 @@ function recordTriedSchedule(about, build) {
   const result = { outcome, isWrong: answer.failure !== null, build };
   current = existingIndex >= 0 ? existingIndex : triedSchedules.push({ about, text, parent: current, ...result }) - 1;
   Object.assign(triedSchedules[current], result);
+  if (visits.indexes[visits.position] !== current) visits.indexes.splice(++visits.position, Infinity, current);
   showTriedSchedules();
   if (!isSaved) storeTriedSchedules();
 }
@@ -32,13 +35,13 @@ function recordTriedSchedule(about, build) {
 const STORAGE_KEY = `tried schedules at ${location.pathname}`;
 function storeTriedSchedules() {
   try {
-    sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ triedSchedules, current, buildNumber, isCodeBuilt }));
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ triedSchedules, current, visits, buildNumber, isCodeBuilt }));
   } catch {
     // The user has turned storage off, or it is full. Only a reload is affected.
   }
 }
 
-/** @type {() => { triedSchedules: typeof triedSchedules, current: number, buildNumber: number, isCodeBuilt: boolean } | null} */
+/** @type {() => { triedSchedules: typeof triedSchedules, current: number, visits: typeof visits, buildNumber: number, isCodeBuilt: boolean } | null} */
 function loadTriedSchedules() {
   try {
     return JSON.parse(sessionStorage.getItem(STORAGE_KEY));
@@ -48,14 +51,10 @@ function loadTriedSchedules() {
 }
 
 const depthInScheduleTree = (at) => (triedSchedules[at].parent < 0 ? 0 : 1 + depthInScheduleTree(triedSchedules[at].parent));
-const hasUndo = () => current >= 0 && triedSchedules[current].parent >= 0;
-const latestChildScheduleOf = (at) => triedSchedules.findLastIndex((one) => one.parent === at);
-const hasRedo = () => latestChildScheduleOf(current) >= 0;
-// Runs a tried schedule again. The function `which` returns its index in `tries`.
-const rerunTriedSchedule = (which) => enqueue(() => {
-  const at = which();
-  return triedSchedules[at] && runScheduleAndShowResult(parseScheduleLines(triedSchedules[at].text), triedSchedules[at].about);
-});
+const hasUndo = () => visits.position > 0;
+const hasRedo = () => visits.position + 1 < visits.indexes.length;
+// Runs the tried schedule with this index again.
+const runTriedSchedule = (at) => runScheduleAndShowResult(parseScheduleLines(triedSchedules[at].text), triedSchedules[at].about);
 
 function showTriedSchedules() {
   element("tries").replaceChildren(...triedSchedules.map((one, at) => {
@@ -66,7 +65,7 @@ function showTriedSchedules() {
     button.setAttribute("aria-current", String(at === current));
     // Limit the indentation, so that there is room for the text.
     button.style.marginLeft = `${Math.min(depthInScheduleTree(at), 8) * 8}px`;
-    button.addEventListener("click", () => rerunTriedSchedule(() => at));
+    button.addEventListener("click", () => enqueue(() => runTriedSchedule(at)));
     const compareButton = createTextElement("button", "≠");
     Object.assign(compareButton, { title: "Show when this run diverges from the current one", hidden: at === current });
     compareButton.setAttribute("aria-label", `Compare with ${one.about}`);
@@ -110,6 +109,15 @@ async function describeDivergence(other) {
   return `${comparisonText} Other run: ${otherOutcome}. Current run: ${triedSchedules[current].outcome}.`;
 }
 
-element("undo").addEventListener("click", () => rerunTriedSchedule(() => triedSchedules[current]?.parent));
-element("redo").addEventListener("click", () => rerunTriedSchedule(() => latestChildScheduleOf(current)));
+// Shows the schedule that was shown before (-1) or after (1) the current one.
+const revisit = (by) => enqueue(async () => {
+  const at = visits.indexes[visits.position + by];
+  if (at === undefined) return;
+  visits.position += by;
+  await runTriedSchedule(at);
+  // The run fails if `lab play` has exited.
+  if (current !== at) { visits.position -= by; showSchedule(); }
+});
+element("undo").addEventListener("click", () => revisit(-1));
+element("redo").addEventListener("click", () => revisit(1));
 Object.assign(KEYBOARD_SHORTCUTS, { u: () => element("undo").click(), r: () => element("redo").click() });

@@ -42,6 +42,7 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     let both = stage.events();
     let schedule = stage.visit.evaluate("formatScheduleLines(runRequest.lines)");
     assert_eq!(schedule.as_str().map(|text| text.lines().count()), Some(2), "{schedule}");
+    assert_eq!(stage.visit.evaluate("document.querySelectorAll('#lines .done').length"), 2);
     // The second fault was recorded only in runs with the first, which therefore cannot be removed.
     stage.visit.wait_for("document.querySelector('#lines li:last-child button:enabled')");
     let offered = "Promise.all([...document.querySelectorAll('#lines button')].map(async (button, place) =>
@@ -134,4 +135,50 @@ fn a_follower_that_starts_again_gets_a_snapshot() {
     assert!(!has_snapshot(&mut stage));
     stage.click_menu_item(".server.follower", ": crash for 500 ms");
     assert!(has_snapshot(&mut stage));
+}
+
+/// A saved page lacks the faults of most heartbeats and moments, and offers others in their place.
+#[test]
+fn a_label_in_a_saved_page_names_the_fault_that_it_adds() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let file = folder.path().join("2A.html");
+    run_lab_expecting_code(0, &["play", "2A", "--save", &file.display().to_string()]);
+    let Some(mut stage) = open_page_offline(&file) else { return };
+    let heartbeat = |number| format!("[data-message='append_entries {number} from 0 to 1']");
+    let first_sent =
+        "plain[messages.send.find((_, m) => nameOfMessage(m) === 'append_entries 1 from 0 to 1')]";
+    for (micros, target, expected) in [
+        (first_sent, heartbeat(1), "drop it: append_entries 1 from 0 to 1: lost"),
+        (
+            "624500",
+            heartbeat(2),
+            "drop a similar one (append_entries 6): append_entries 6 from 0 to 1: lost",
+        ),
+        ("624500", ".server.leader".to_owned(), "crash it (at 1.025 s): 0 at 1025 ms: crash"),
+    ] {
+        stage.visit.evaluate(&format!("closeMenu(); goToMoment({micros})"));
+        stage.visit.click(&target);
+        stage.visit.wait_for("!acts.hidden");
+        let first =
+            "((item) => `${item.textContent}: ${item.title}`)(acts.querySelector('button'))";
+        assert_eq!(stage.visit.evaluate(first), expected);
+    }
+}
+
+/// The counter fails the run long before the schedule's last line, as an unwritten lab would.
+#[test]
+fn a_run_that_fails_before_its_last_line_can_be_saved() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let [schedule, page] =
+        ["schedule", "page.html"].map(|name| folder.path().join(name).display().to_string());
+    let lines = "#> Twice.\nreply to add 2 from client to counter: lost\n\
+        add 8 from client to counter: lost\n#>> Late.\nadd 9 from client to counter: lost\n";
+    fs::write(&schedule, lines).expect("it can be written");
+    let arguments =
+        ["play", "TestWorldCounter", "--faults=0", "--schedule", &schedule, "--save", &page];
+    run_lab_expecting_code(0, &arguments);
+    test_support::assert_contains_all(
+        &fs::read_to_string(page).expect("it is saved"),
+        &["it counts 3"],
+    );
 }

@@ -9,6 +9,7 @@ mod diagram;
 mod file;
 mod fingers;
 mod recorded;
+mod results;
 mod stage;
 mod verdicts;
 
@@ -85,7 +86,7 @@ fn a_user_can_inject_and_undo_faults_in_labs_3_and_4() {
 fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
     assert_eq!(stage.visit.evaluate("answer.failure"), Value::Null, "{part}");
     assert_eq!(
-        stage.visit.evaluate("answer.never.join()"),
+        stage.visit.evaluate("[...document.querySelectorAll('#lines li:not(.done) textarea')].map((one) => one.value).join()"),
         "",
         "{part}: every line of the default schedule must take effect"
     );
@@ -275,7 +276,7 @@ fn drag_arrow_end(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f6
     let [x, y] = [0, 1].map(|at| place[at].as_f64().expect("a number"));
     drag(&mut stage.visit, (x, y), (x + 60.0, y));
     stage.visit.wait_for("/: waits [1-9]\\d* ms$/.test(runRequest.lines[0]?.text)");
-    assert!(stage.is_true("!answer.never.length"));
+    assert!(stage.is_true("document.querySelector('#lines li.done')"));
 }
 
 /// Figure 8 can be played with clicks alone, and the reference does not commit an entry of an older

@@ -1,7 +1,7 @@
 //! The verdict on the page belongs to the schedule on the page, and the user's faults survive
 //! mistakes. `make check-handout` has the tests that edit source files.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use test_support::{PlayPage, PlayServer, assert_contains_all, run_lab_expecting_refusal};
 
@@ -70,6 +70,80 @@ fn a_reload_keeps_the_schedule_and_a_double_click_removes_one_line() {
     stage.visit.click("#save-page");
     stage.visit.wait_for("element('kept').textContent === 'Not saved: `lab play` has exited'");
     stage.assert_no_errors();
+}
+
+/// The press of the mouse button ends the edit, which starts a run. The button is released only
+/// after the server has answered another request for a run.
+#[test]
+fn a_click_that_ends_an_edit_acts_once_on_the_edited_schedule() {
+    let served = PlayServer::new(&["2A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    stage.disable_autoplay();
+    stage.add_lines("0 at 900 ms: crash\n1 at 900 ms: cut");
+    stage.visit.evaluate("window.saved = []; download = (name, text) => saved.push(text)");
+    let mut edit_and_click = |line: &str, selector: &str, count| {
+        stage.visit.evaluate("document.querySelector('#lines textarea').select()");
+        stage.visit.type_text(line);
+        stage.visit.click_with(selector, count, |page| {
+            _ = page.evaluate("runSchedule([]).then(() => {})")
+        });
+        stage.visit.evaluate("turn.then(() => formatScheduleLines(runRequest.lines))")
+    };
+    let schedule = edit_and_click("0 at 1 s: cut", "#lines li:last-child input", 1);
+    assert_eq!(schedule, "0 at 1 s: cut\n# 1 at 900 ms: cut\n");
+    edit_and_click("0 at 2 s: cut", "#save", 2);
+    edit_and_click("0 at 3 s: cut", "#ask button", 2);
+    edit_and_click("0 at 4 s: cut", "#lines li:last-child textarea", 1);
+    assert!(stage.is_true("document.activeElement.matches('#lines li:nth-child(3):last-child *')"));
+    let saved = stage.visit.evaluate("saved.map((text) => text.split('\\n')[1]).join()");
+    assert_eq!(saved, "0 at 2 s: cut");
+}
+
+#[test]
+fn undo_returns_to_what_was_shown_last_and_leaves_no_failure() {
+    let served = PlayServer::new(&["TestWorldCounter", "--seed=1"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    stage.disable_autoplay();
+    stage.add_lines("reply to add 2 from client to counter: lost");
+    for (button, has_failure) in [
+        ("#lines button", false),
+        ("#undo", true),
+        ("#jump", true),
+        ("#undo", false),
+        ("#redo", true),
+        ("#tries button", false),
+        ("#undo", true),
+    ] {
+        stage.visit.click(button);
+        let panels = "turn.then(() => ['outcome', 'failure', 'what'].map((id) => element(id).textContent).join())";
+        let shown = stage.visit.evaluate(panels).to_string();
+        assert_eq!(shown.contains("it counts 3"), has_failure, "after {button}: {shown}");
+    }
+}
+
+#[test]
+fn two_tests_cannot_be_saved_under_one_name() {
+    let root = tempfile::tempdir().expect("a temporary folder can be made");
+    let list = "mod a;\nfn cases() {\n    all\n}\n";
+    for (file, text) in
+        [("Cargo.toml", ""), ("labrpc/Cargo.toml", ""), ("tests/suites/my-tests/src/lib.rs", list)]
+    {
+        let file = root.path().join(file);
+        fs::create_dir_all(file.with_file_name("")).expect("it can be made");
+        fs::write(file, text).expect("it can be written");
+    }
+    let mut command = Command::new(test_support::lab_program_path());
+    command.args(["play", "--no-browser", "2A"]).current_dir(&root);
+    let served = PlayServer::spawn(command);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    for (name, result) in [("run 1", "Saved. "), ("run1", "already has a test TestMineRun12A")] {
+        stage.visit.click("#save-test");
+        stage.visit.type_text(name);
+        stage.visit.evaluate("element('kept').textContent = ''");
+        stage.visit.click_with("#naming button", 2, |_| {});
+        stage.visit.wait_for("element('kept').textContent");
+        assert_contains_all(&stage.text("#kept"), &[result]);
+    }
 }
 
 #[test]

@@ -1,0 +1,69 @@
+//! The result of each line of a schedule, as the page shows it.
+
+use run_protocol::schedule::{DecisionOutcome, Schedule};
+use serde::Serialize;
+use trace::Trace;
+
+/// What became of one line of a schedule.
+#[derive(Debug, Serialize)]
+pub(crate) struct LineResult {
+    /// The line as the user wrote it.
+    pub(crate) line: String,
+    pub(crate) kind: ResultKind,
+    /// The text below the line. It is empty if the line is done and there is nothing to add.
+    text: String,
+}
+
+/// The kind of a [`LineResult`], which is also the line's CSS class.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ResultKind {
+    Done,
+    Refused,
+    Waiting,
+    /// The line had no effect.
+    Never,
+    /// The run's process died before it could report the results.
+    Unknown,
+}
+
+/// Returns the result of each line that is not a comment. `outcomes` are those of the run's
+/// decisions, which begin with the decisions of `schedule`.
+pub(crate) fn results_of_lines(
+    schedule: &str,
+    outcomes: Vec<DecisionOutcome>,
+    trace: &Trace,
+) -> Vec<LineResult> {
+    let mut outcomes = outcomes.into_iter();
+    let result = |line: &str| {
+        let parsed = Schedule::parse(line).unwrap_or_default();
+        let outcome = match parsed.server_count() {
+            _ if !parsed.decisions().is_empty() => outcomes.next(),
+            // Most tests fix the number of their servers.
+            Some(count) if count != trace.created_servers.len() => Some(DecisionOutcome::Unreached),
+            _ => Some(DecisionOutcome::Done(String::new())),
+        };
+        let (kind, text) = describe(outcome);
+        LineResult { line: line.to_owned(), kind, text }
+    };
+    let lines = schedule.lines().map(str::trim);
+    lines.filter(|line| !line.is_empty() && !line.starts_with('#')).map(result).collect()
+}
+
+fn describe(outcome: Option<DecisionOutcome>) -> (ResultKind, String) {
+    let (kind, text) = match outcome {
+        Some(DecisionOutcome::Done(answer)) => return (ResultKind::Done, answer),
+        Some(DecisionOutcome::Refused(why)) => {
+            return (ResultKind::Refused, format!("refused: {why}"));
+        }
+        Some(DecisionOutcome::Waiting) => (ResultKind::Waiting, "still waiting when the run ends"),
+        Some(DecisionOutcome::Queued) => {
+            (ResultKind::Waiting, "not sent, because this client still waits for an earlier answer")
+        }
+        Some(DecisionOutcome::Unreached | DecisionOutcome::Redundant) => {
+            (ResultKind::Never, "had no effect in this run")
+        }
+        None => (ResultKind::Unknown, "unknown, because the run's process died"),
+    };
+    (kind, text.to_owned())
+}
