@@ -41,7 +41,7 @@ element("copy").addEventListener("click", () => keepAndReport(async () => {
 element("save").addEventListener("click", () => keepAndReport(async () => {
   const file = `${initialRunSettings.test}.schedule`;
   download(file, `# ${replayCommand(file)}\n${fullSchedule()}`, "text/plain");
-  return `Saved as ${file}.`;
+  return "";
 }));
 
 /** @type {AbortController | null} Cancels the building of a page. */
