@@ -124,6 +124,10 @@ impl<S: Subscriber> Layer<S> for CrashObserver {
 #[tokio::test(start_paused = true)]
 async fn a_crash_is_reported_after_the_server_is_cut_off() {
     let group = Group::new(&Sim::new_without_watchdog(1), 2);
+    // `tracing` disables an event whose first use is on a thread without a subscriber, until the
+    // next subscriber is created. So that use must not come later, from another test.
+    start(&group, 0);
+    group.crash(0);
     let ends = [start(&group, 0).remove(1), start(&group, 1).remove(0)].to_vec();
     group.connect(0);
     group.connect(1);
