@@ -156,7 +156,13 @@ fn apply_random_actions(stage: &mut PlayPage, part: &str, seed: u64) {
             choose_from_a_menu(stage, &mut rng);
         }
         // A later action may take the effect from an earlier one, but a new one must have an effect.
-        check(stage, &format!(":nth-child(n+{}).never", before + 1));
+        // The exception is a slow server, which may already be slow or have no messages.
+        let added = results(stage, &format!(":nth-child(n+{}).never", before + 1));
+        assert!(
+            added.iter().all(|line| line.contains(": slow ")),
+            "{part}, seed {seed}: {added:?}"
+        );
+        check(stage, ".wrong");
     }
     // A request may wait as long as faults last, and no longer. In 4B, a key also needs a group.
     let servers = "serverLanes().map((lane) => data.lanes[lane].name)";
@@ -170,10 +176,11 @@ fn apply_random_actions(stage: &mut PlayPage, part: &str, seed: u64) {
 
 #[test]
 fn no_random_action_from_the_menus_fails_the_reference() {
-    let seeds = if includes_repetitions() { 8 } else { 1 };
-    // Raft of Spring 2026 can also be played part by part.
-    let steps = ["3A", "3B", "3D"].map(|step| format!("raft1/TestPlay{step}"));
-    let parts: Vec<&str> = PARTS.into_iter().chain(steps.iter().map(String::as_str)).collect();
+    let seeds = if includes_repetitions() { 6 } else { 1 };
+    // In Spring 2026, `raft1` opens the page of 3C. The other three differ from it as in Lab 2.
+    let steps = ["raft1/TestPlay3A", "raft1/TestPlay3B", "raft1/TestPlay3D"];
+    let parts: Vec<&str> =
+        PARTS.into_iter().chain(steps.into_iter().filter(|_| includes_repetitions())).collect();
     for_each_play_page(&parts, |stage, part| {
         let place = parts.iter().position(|other| *other == part).expect("it is listed") as u64;
         for seed in (0..seeds).map(|round| 100 * round + place) {

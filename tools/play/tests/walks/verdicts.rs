@@ -85,7 +85,7 @@ fn a_click_that_ends_an_edit_acts_once_on_the_edited_schedule() {
         stage.visit.evaluate("document.querySelector('#lines textarea').select()");
         stage.visit.type_text(line);
         stage.visit.click_with(selector, count, |page| {
-            _ = page.evaluate("runSchedule([]).then(() => {})")
+            page.evaluate("runSchedule([]).then(() => {})");
         });
         stage.visit.evaluate("turn.then(() => formatScheduleLines(runRequest.lines))")
     };
