@@ -132,14 +132,14 @@ fn two_tests_cannot_be_saved_under_one_name() {
         fs::create_dir_all(file.with_file_name("")).expect("it can be made");
         fs::write(file, text).expect("it can be written");
     }
-    let mut command = Command::new(test_support::lab_program_path());
-    command.args(["play", "--no-browser", "2A"]).current_dir(&root);
-    let served = PlayServer::spawn(command);
-    let Some(mut stage) = PlayPage::open(&served) else { return };
     for (name, result) in [("run 1", "Saved. "), ("run1", "already has a test TestMineRun12A")] {
+        // Saving starts a rebuild, which cannot succeed here. So each name gets a new server.
+        let mut command = Command::new(test_support::lab_program_path());
+        command.args(["play", "--no-browser", "2A"]).current_dir(&root);
+        let served = PlayServer::spawn(command);
+        let Some(mut stage) = PlayPage::open(&served) else { return };
         stage.visit.click("#save-test");
         stage.visit.type_text(name);
-        stage.visit.evaluate("element('kept').textContent = ''");
         stage.visit.click_with("#naming button", 2, |_| {});
         stage.visit.wait_for("element('kept').textContent");
         assert_contains_all(&stage.text("#kept"), &[result]);
