@@ -65,7 +65,7 @@ fn check_examples(workspace: &Workspace, release: &Path) {
 
 /// Type-checks the programs that grading would build for a solution of these labs.
 fn check_solutions(workspace: &Workspace, release: &Path, labs: &[Lab], style: HandoutStyle) {
-    let name = format!("the {style:?} solution of Lab {}", labs[labs.len() - 1]);
+    let name = format!("the {style:?} solution of {}", labs[labs.len() - 1]);
     let submission = tempfile::tempdir().expect("a temporary folder can be made");
     let mut mirror = xtask::files::FolderSynchronizer::new(submission.path());
     for &lab in labs {
@@ -98,11 +98,17 @@ fn solution_files(release: &Path, lab: Lab, style: HandoutStyle) -> Files {
         HandoutStyle::Guided => release.join(lab.folder()),
         HandoutStyle::Blank => release.join(BLANK_FOLDER).join(lab.solution_crate_name()),
     });
-    if lab == Lab::SHARDKV {
-        // A blank handout takes this file from the reference.
-        let place = fs::read(release.join("shardkv/src/place.rs")).expect("it was released");
-        files.insert("src/place.rs".into(), place);
-    }
+    // A blank handout takes these files from the reference.
+    let starting_paths: &[&str] = if lab.first_lab_with_same_solution() == Lab::MAPREDUCE {
+        &["src/bin", "src/rpc.rs"]
+    } else if lab == Lab::SHARDKV {
+        &["src/place.rs"]
+    } else {
+        &[]
+    };
+    let reference = read_files_recursively(&release.join(lab.folder())).into_iter();
+    files
+        .extend(reference.filter(|(path, _)| starting_paths.iter().any(|it| path.starts_with(it))));
     let is_provided =
         |path: &Path| lab.course_table_entry().provided.iter().any(|it| path.starts_with(it));
     files.retain(|path, _| path.starts_with("src") && !is_provided(path));
