@@ -1,7 +1,7 @@
 //! Client calls in `lab play`. In a schedule, such a call is written as `put x 1`, for example.
 
 use run_protocol::schedule::DecisionOutcome;
-use simulator::Lock;
+use simulator::{Lock, Sim, TimedAction};
 use std::sync::Arc;
 
 use linearizability::kv::Op;
@@ -41,9 +41,81 @@ fn syntax_error(text: &str) -> String {
     format!("expected a call such as `put x 1`, `append x 1` or `get x`, but found `{text}`")
 }
 
-/// Traces a client's request to the shard controller, and returns its outcome. `answer` makes the
-/// request, and returns the number of the resulting configuration, or the reason for a refusal.
-pub async fn trace_controller_call(
+/// The requests of a run to the shard controller, which begins without any groups.
+///
+/// A correct controller may refuse a join only if the group is present, and a leave or a move only
+/// if the group is absent. The order of overlapping requests is unknown, so a refusal fails the run
+/// only if it is wrong in every order.
+#[derive(Clone, Default)]
+pub struct ControllerCalls {
+    changes: Arc<Lock<Vec<MembershipChange>>>,
+}
+
+/// A join or a leave. Even if it is refused, the group is present or absent afterwards.
+struct MembershipChange {
+    gid: u64,
+    is_join: bool,
+    /// The number of changes that had started when this one returned, or `None` while it is pending.
+    started_before_return: Option<usize>,
+}
+
+impl ControllerCalls {
+    /// Makes a scheduled request, records its outcome, and fails the run if it is wrongly refused.
+    /// `answer` makes the request, and returns the number of the resulting configuration, or the
+    /// reason for a refusal.
+    pub async fn run_and_check(
+        &self,
+        sim: &Sim,
+        due: &TimedAction,
+        client: &str,
+        call: &str,
+        answer: impl Future<Output = Result<u64, String>>,
+    ) {
+        let (outcome, is_valid) =
+            self.run_and_validate(call, trace_controller_call(client, call, answer)).await;
+        sim.record_action_outcome(due, outcome.clone());
+        if let (DecisionOutcome::Refused(why), true) = (outcome, is_valid) {
+            sim.fail(format!(
+                "`{call}` is valid, but was refused: {why}\n\
+                 if the request was sent again, the controller may have executed it twice"
+            ));
+        }
+    }
+
+    /// Awaits `answer`, and also returns whether `call` is a change that was certainly valid.
+    async fn run_and_validate<T>(&self, call: &str, answer: impl Future<Output = T>) -> (T, bool) {
+        let words: Vec<&str> = call.split_whitespace().collect();
+        let Some(gid) = words.last().and_then(|gid| gid.parse().ok()) else {
+            return (answer.await, false);
+        };
+        let (is_join, is_change) = (words[0] == "join", words[0] != "move");
+        // A join needs an earlier leave, and any other request needs an earlier join.
+        let last_enabling = self.changes.lock().iter().rposition(|other| {
+            other.gid == gid && other.is_join != is_join && other.started_before_return.is_some()
+        });
+        let own = is_change.then(|| {
+            let mut changes = self.changes.lock();
+            changes.push(MembershipChange { gid, is_join, started_before_return: None });
+            changes.len() - 1
+        });
+        let answer = answer.await;
+        let mut changes = self.changes.lock();
+        let may_conflict = |(place, other): (usize, &MembershipChange)| {
+            let is_undone = (other.started_before_return.zip(last_enabling))
+                .is_some_and(|(started, enabling)| started <= enabling);
+            Some(place) != own && other.gid == gid && other.is_join == is_join && !is_undone
+        };
+        let is_valid =
+            (is_join || last_enabling.is_some()) && !changes.iter().enumerate().any(may_conflict);
+        if let Some(own) = own {
+            changes[own].started_before_return = Some(changes.len());
+        }
+        (answer, is_valid)
+    }
+}
+
+/// Traces a client's request to the shard controller, and returns its outcome.
+async fn trace_controller_call(
     client: &str,
     call: &str,
     answer: impl Future<Output = Result<u64, String>>,
@@ -99,9 +171,52 @@ impl PendingCalls {
 
 #[cfg(test)]
 mod tests {
-    use simulator::Sim;
+    use std::time::Duration;
 
     use super::*;
+
+    /// A controller that does not recognise a retry refuses the only join of a group.
+    #[tokio::test(start_paused = true)]
+    async fn a_wrong_refusal_fails_the_run() {
+        let sim = Sim::new_with_schedule("client at 0 ms: calls join 1\n");
+        let run = tokio::spawn(async move {
+            let (due, refusal) = (&sim.timed_actions()[0], async { Err("present".to_owned()) });
+            ControllerCalls::default().run_and_check(&sim, due, "client", "join 1", refusal).await;
+        });
+        assert!(run.await.is_err_and(|error| error.is_panic()));
+    }
+
+    /// Each request has the times of its start and its return. The last request is the one to judge.
+    #[tokio::test(start_paused = true)]
+    async fn a_request_is_valid_only_if_it_is_valid_in_every_order() {
+        for (requests, expected) in [
+            (&[("join 1", 1, 2)][..], true),
+            (&[("join 2", 1, 2), ("leave 1", 3, 9), ("join 1", 7, 8), ("join 1", 4, 5)], true),
+            (&[("join 1", 1, 2), ("leave 1", 3, 4), ("join 1", 5, 6)], true),
+            (&[("join 1", 1, 2), ("move 3 1", 3, 4), ("leave 1", 5, 6)], true),
+            (&[("leave 1", 1, 2), ("join 1", 3, 4), ("move 3 1", 5, 6)], true),
+            (&[("leave 1", 1, 2)], false),
+            (&[("join 1", 1, 2), ("move 1 2", 3, 4)], false),
+            (&[("join 01", 1, 2), ("join 1", 3, 4)], false),
+            (&[("join 1", 2, 9), ("join 1", 1, 3)], false),
+            (&[("join 1", 1, 3), ("leave 1", 2, 4)], false),
+            (&[("join 1", 1, 3), ("leave 1", 2, 4), ("join 1", 5, 6)], false),
+            (&[("join 1", 1, 2), ("leave 1", 3, 5), ("join 1", 4, 6)], false),
+            (&[("join 1", 1, 2), ("leave 1", 4, 5), ("move 3 1", 3, 6)], false),
+        ] {
+            let calls = ControllerCalls::default();
+            let sleep = |seconds| tokio::time::sleep(Duration::from_secs(seconds));
+            let tasks = requests.iter().map(|&(call, start, end)| {
+                let calls = calls.clone();
+                tokio::spawn(async move {
+                    sleep(start).await;
+                    calls.run_and_validate(call, sleep(end - start)).await.1
+                })
+            });
+            let last = tasks.collect::<Vec<_>>().pop().expect("there is a request");
+            assert_eq!(last.await.expect("it does not panic"), expected, "{requests:?}");
+        }
+    }
 
     /// A write may be read before it returns. The test has a write that never returns, a write that
     /// does, and a Get that is still pending.

@@ -1,7 +1,7 @@
 //! The shard controller test that `lab play` runs. Faults and client requests come only from a
 //! schedule.
 
-use clients::play::trace_controller_call;
+use clients::play::ControllerCalls;
 use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
 
 use crate::{
@@ -13,15 +13,17 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Extra slow "TestPlay4A" play_4a "Test: an interactive cluster for `lab play` (4A)";
 };
 
-/// Goal: no schedule breaks an invariant.
+/// Goal: no schedule breaks an invariant, or makes the controller refuse a valid request.
 /// Method: the controller gets no requests except those in the schedule.
 async fn play_4a(sim: Sim) {
     let cfg = Config::new(&sim, Settings::new(sim.scheduled_server_count().unwrap_or(3), Reliable))
         .begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
+    let controller_calls = ControllerCalls::default();
     for (_, calls) in sim.scheduled_calls_by_client() {
         let mut client = cfg.make_client(&cfg.all_server_ids());
         let (name, sim) = (format!("client {}", client.number()), sim.clone());
+        let controller_calls = controller_calls.clone();
         tokio::spawn(async move {
             for (due, call) in calls {
                 sim.wait_until_due(&due).await;
@@ -38,7 +40,7 @@ async fn play_4a(sim: Sim) {
                     clients::trace_configuration(made.num, &made.shards);
                     Ok(made.num)
                 };
-                sim.record_action_outcome(&due, trace_controller_call(&name, &call, answer).await);
+                controller_calls.run_and_check(&sim, &due, &name, &call, answer).await;
             }
         });
     }

@@ -1,10 +1,10 @@
 //! The test that `lab play` runs with two groups and their controller. Faults and client requests
 //! come only from a schedule.
 
-use clients::play::{Call, PendingCalls, trace_controller_call};
+use clients::play::{Call, ControllerCalls, PendingCalls};
 use linearizability::kv::Op;
 use run_protocol::schedule::DecisionOutcome;
-use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, cases};
+use simulator::{AllowedFaults, Case, Reliability::Reliable, Sim, TimedAction, cases};
 
 use crate::harness::{Client, Config, Settings};
 
@@ -18,14 +18,15 @@ async fn play_4b(sim: Sim) {
     let cfg = Config::new(&sim, Settings::new(Reliable).with_groups(2)).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
     let unanswered = PendingCalls::new(cfg.operation_log());
+    let controller_calls = ControllerCalls::default();
     for (number, (_, calls)) in sim.scheduled_calls_by_client().into_iter().enumerate() {
         let (mut client, cfg, unanswered) =
             (cfg.make_client().with_operation_log(), cfg.clone(), unanswered.clone());
+        let controller_calls = controller_calls.clone();
         tokio::spawn(async move {
             for (due, text) in calls {
                 cfg.sim().wait_until_due(&due).await;
-                if let Some(outcome) = run_if_join_or_leave(&cfg, client.name(), &text).await {
-                    cfg.sim().record_action_outcome(&due, outcome);
+                if run_if_join_or_leave(&cfg, &controller_calls, &due, client.name(), &text).await {
                     continue;
                 }
                 let call = Call::parse(&text).unwrap_or_else(|why| {
@@ -49,11 +50,18 @@ async fn play_4b(sim: Sim) {
     cfg.end_without_crashes();
 }
 
-/// Runs `text` if it is a join or a leave, and returns its outcome. The tester makes the request,
+/// Runs `text` if it is a join or a leave, and returns whether it was. The tester makes the request,
 /// unless it still waits for the answer to another. Then `client` asks the controller itself.
-async fn run_if_join_or_leave(cfg: &Config, client: &str, text: &str) -> Option<DecisionOutcome> {
-    let (what, gid) = text.split_once(' ').filter(|(what, _)| matches!(*what, "join" | "leave"))?;
-    let group = cfg.shared.groups.iter().find(|group| group.gid.to_string() == gid.trim())?;
+async fn run_if_join_or_leave(
+    cfg: &Config,
+    calls: &ControllerCalls,
+    due: &TimedAction,
+    client: &str,
+    text: &str,
+) -> bool {
+    let Some((what @ ("join" | "leave"), gid)) = text.split_once(' ') else { return false };
+    let group = cfg.shared.groups.iter().find(|group| group.gid.to_string() == gid.trim());
+    let Some(group) = group else { return false };
     let (mut tester, mut own) = (cfg.shared.changes.try_lock(), None);
     let (name, clerk) = match &mut tester {
         Ok(clerk) => ("tester", &mut **clerk),
@@ -66,7 +74,8 @@ async fn run_if_join_or_leave(cfg: &Config, client: &str, text: &str) -> Option<
         };
         Ok(cfg.configuration_after_change(what, Ok(answer), &mut **clerk).await.num)
     };
-    Some(trace_controller_call(name, text, answer).await)
+    calls.run_and_check(cfg.sim(), due, name, text, answer).await;
+    true
 }
 
 /// Makes one call of the schedule through `client`, and returns the answer to a Get in quotes.
