@@ -131,10 +131,11 @@ const editScheduleAndRun = (about, edit, at) => enqueue(() => {
   return runScheduleAndShowResult(lines, about, at);
 });
 
-// Replaces a line with any number of others. Does nothing if an earlier change has removed it.
-/** @type {(about: string, line: Line, ...others: Line[]) => Promise<void>} */
-const replaceLineAndRun = (about, line, ...others) => enqueue(() =>
-  runRequest.lines.includes(line) && runScheduleAndShowResult(withLineReplaced(line, others), about));
+// Replaces each of `lines` with any number of others. Does nothing if earlier changes have removed
+// them all.
+/** @type {(about: string, lines: Line[], replace: (line: Line) => Line[]) => Promise<void>} */
+const replaceLinesAndRun = (about, lines, replace) => enqueue(() => runRequest.lines.some((one) => lines.includes(one))
+  && runScheduleAndShowResult(runRequest.lines.flatMap((one) => (lines.includes(one) ? replace(one) : [one])), about));
 const withLineReplaced = (line, others) => runRequest.lines.flatMap((one) => (one === line ? others : [one]));
 
 const prefersReducedMotion = window.matchMedia("(prefers-reduced-motion: reduce)");
@@ -224,12 +225,18 @@ function createScheduleLineElement(line) {
   Object.assign(box, { type: "checkbox", title: "enable or disable this line" });
   Object.assign(words, { value: text, rows: Math.ceil(text.length / LINE_ROW_CHARACTERS), spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });
   Object.assign(away, { type: "button", title: "remove this line" });
-  box.addEventListener("change", () => replaceLineAndRun(`${isOn ? "without" : "with"} ${text}`, line, { text, isOn: !isOn }));
-  words.addEventListener("change", () => replaceLineAndRun(words.value, line, ...parseScheduleLines(words.value).map((one) => ({ ...one, isOn: isOn && one.isOn }))));
+  // A click on the checkbox or on ✕ may end an edit, and then acts on the lines that the edit produces.
+  const lineAndSuccessors = [line];
+  box.addEventListener("change", () => replaceLinesAndRun(`${isOn ? "without" : "with"} ${words.value}`, lineAndSuccessors, (one) => [{ ...one, isOn: !isOn }]));
+  words.addEventListener("change", () => {
+    const successors = parseScheduleLines(words.value).map((one) => ({ ...one, isOn: isOn && one.isOn }));
+    lineAndSuccessors.push(...successors);
+    replaceLinesAndRun(words.value, [line], () => successors);
+  });
   words.addEventListener("keydown", (event) => {
     if (event.key === "Enter") { event.preventDefault(); words.blur(); } else moveScheduleLineOnKeyPress(event, runRequest.lines.indexOf(line));
   });
-  away.addEventListener("click", () => replaceLineAndRun(`without ${text}`, line));
+  away.addEventListener("click", () => replaceLinesAndRun(`without ${words.value}`, lineAndSuccessors, () => []));
   item.append(box, words, away, document.createElement("small"));
   return item;
 }

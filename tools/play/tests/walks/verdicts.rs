@@ -100,6 +100,26 @@ fn a_click_that_ends_an_edit_acts_once_on_the_edited_schedule() {
 }
 
 #[test]
+fn a_click_that_ends_an_edit_can_disable_or_remove_the_edited_line() {
+    let served = PlayServer::new(&["2A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    stage.disable_autoplay();
+    stage.add_lines("0 at 900 ms: crash\n1 at 900 ms: cut");
+    for (line, selector, expected) in [
+        ("0 at 1 s: crash", "#lines input", "# 0 at 1 s: crash\n1 at 900 ms: cut\n"),
+        ("0 at 2 s: crash", "#lines input", "0 at 2 s: crash\n1 at 900 ms: cut\n"),
+        ("0 at 3 s: crash", "#lines button", "1 at 900 ms: cut\n"),
+    ] {
+        stage.visit.evaluate("document.querySelector('#lines textarea').select()");
+        stage.visit.type_text(line);
+        stage.visit.click(selector);
+        let schedule = "turn.then(() => formatScheduleLines(runRequest.lines))";
+        assert_eq!(stage.visit.evaluate(schedule), expected);
+    }
+    stage.assert_no_errors();
+}
+
+#[test]
 fn undo_returns_to_what_was_shown_last_and_leaves_no_failure() {
     let served = PlayServer::new(&["TestWorldCounter", "--seed=1"]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
