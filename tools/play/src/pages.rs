@@ -35,7 +35,6 @@ use crate::{
     faults::{Fault, faults_to_offer},
     page,
     program::{InitialRun, RunRequest, RunResponse, TestProgram},
-    results::{LineResult, ResultKind},
     steps::Step,
 };
 
@@ -177,13 +176,11 @@ impl<'a> ExtendableRun<'a> {
             *result = json!({ "kind": result["kind"], "text": result["text"] });
         }
         // The text of a step would be wrong, unless a failure has ended the run before the step.
-        let is_wasted = |result: &&LineResult| {
-            result.kind == ResultKind::Never
-                && added.lines.lines().any(|line| line.trim() == result.line)
-        };
-        if added.step.is_some()
+        // A redundant fault is allowed, for example a step may reconnect all servers.
+        let mut unreached = answer.results.iter().filter_map(|one| one.unreached_decision.as_ref());
+        if added.step.is_some_and(|step| !step.text.is_empty())
             && answer.failure.is_none()
-            && let Some(LineResult { line, .. }) = answer.results.iter().find(is_wasted)
+            && let Some(line) = unreached.find(|line| added.lines.contains(*line))
         {
             return Err(io::Error::other(format!(
                 "a step adds this line to the schedule, but the line had no effect on the run: {line}"

@@ -8,16 +8,19 @@ use trace::Trace;
 #[derive(Debug, Serialize)]
 pub(crate) struct LineResult {
     /// The line as the user wrote it.
-    pub(crate) line: String,
-    pub(crate) kind: ResultKind,
+    line: String,
+    kind: ResultKind,
     /// The text below the line. It is empty if the line is done and there is nothing to add.
     text: String,
+    /// The line's decision in its canonical spelling, if the run never reached it.
+    #[serde(skip)]
+    pub(crate) unreached_decision: Option<String>,
 }
 
 /// The kind of a [`LineResult`], which is also the line's CSS class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum ResultKind {
+enum ResultKind {
     Done,
     Refused,
     Waiting,
@@ -43,8 +46,11 @@ pub(crate) fn results_of_lines(
             Some(count) if count != trace.created_servers.len() => Some(DecisionOutcome::Unreached),
             _ => Some(DecisionOutcome::Done(String::new())),
         };
+        let is_unreached = outcome == Some(DecisionOutcome::Unreached);
+        let unreached_decision =
+            parsed.decisions().first().filter(|_| is_unreached).map(ToString::to_string);
         let (kind, text) = describe(outcome);
-        LineResult { line: line.to_owned(), kind, text }
+        LineResult { line: line.to_owned(), kind, text, unreached_decision }
     };
     let lines = schedule.lines().map(str::trim);
     lines.filter(|line| !line.is_empty() && !line.starts_with('#')).map(result).collect()

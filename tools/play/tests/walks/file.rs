@@ -182,3 +182,27 @@ fn a_run_that_fails_before_its_last_line_can_be_saved() {
         &["it counts 3"],
     );
 }
+
+/// Only a line that the run never reaches prevents saving, and only in a step with a description.
+#[test]
+fn a_step_with_a_redundant_line_can_be_saved() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let [schedule, page] =
+        ["schedule", "page.html"].map(|name| folder.path().join(name).display().to_string());
+    let arguments = |test| ["play", test, "--faults=0", "--schedule", &schedule, "--save", &page];
+    let reconnect_all = "#> Cut.\n0 at 900 ms: cut\n#>> Reconnect.\n0 at 1200 ms: reconnect\n\
+        1 at 1200 ms: reconnect\n2 at 1200 ms: reconnect\n";
+    for (test, lines) in [
+        ("2A", reconnect_all),
+        ("2A", "#> Start.\n#>>\n7 at 900 ms: crash\n"),
+        ("TestInitialElection2A", "#> Start.\n#>> This test has three servers.\nservers: 4\n"),
+    ] {
+        fs::write(&schedule, lines).expect("it can be written");
+        run_lab_expecting_code(0, &arguments(test));
+    }
+    fs::write(&schedule, "#> Start.\n#>> Crash.\n7 at 900 ms: crash\n").expect("it can be written");
+    test_support::assert_contains_all(
+        &test_support::run_lab_expecting_refusal(5, &arguments("2A")),
+        &["had no effect on the run: 7 at 900 ms: crash"],
+    );
+}
