@@ -179,8 +179,7 @@ fn no_random_action_from_the_menus_fails_the_reference() {
     let seeds = if includes_repetitions() { 6 } else { 1 };
     // In Spring 2026, `raft1` opens the page of 3C. The other three differ from it as in Lab 2.
     let steps = ["raft1/TestPlay3A", "raft1/TestPlay3B", "raft1/TestPlay3D"];
-    let parts: Vec<&str> =
-        PARTS.into_iter().chain(steps.into_iter().filter(|_| includes_repetitions())).collect();
+    let parts: Vec<&str> = PARTS.into_iter().chain(steps).collect();
     for_each_play_page(&parts, |stage, part| {
         let place = parts.iter().position(|other| *other == part).expect("it is listed") as u64;
         for seed in (0..seeds).map(|round| 100 * round + place) {
