@@ -130,13 +130,17 @@ fn check_wrong_signature(workspace: &Workspace, lab: Lab) {
     }
 }
 
-pub(super) fn paste_solution(workspace: &Workspace, lab: Lab) {
-    let solution = match lab.solution_crate_name() {
+/// Returns the folder with the sources that stand for a student's solution of `lab`.
+pub(super) fn solution_folder(lab: Lab) -> String {
+    match lab.solution_crate_name() {
         "mapreduce" => "mapreduce/src".into(),
         name => format!("tests/solutions/classic-{name}/src"),
-    };
+    }
+}
+
+pub(super) fn paste_solution(workspace: &Workspace, lab: Lab) {
     copy_solution_into_handout(
-        &workspace.reference.join(solution),
+        &workspace.reference.join(solution_folder(lab)),
         &workspace.folder.join(lab.folder()).join("src"),
     );
     let earlier = lab.prerequisites().map(|lab| format!(" + {}::MINE", lab.solution_crate_name()));

@@ -12,6 +12,7 @@ use xtask::{cargo::Metadata, grading_warnings, reuse::copy_compiled_crates};
 
 use crate::{
     commands::run_make,
+    journey::solution_folder,
     play::copy_solution_into_handout,
     released::{read_files_recursively, unpack_last_release},
     warnings::check_warnings_about_mistakes,
@@ -30,9 +31,8 @@ pub(super) fn check_updated_workspaces(workspace: &Workspace) {
         make.env("CARGO_BUILD_BUILD_DIR", &target).env("CARGO_TARGET_DIR", &target);
         run(make.args(["handout", &format!("LAB={}", edition.year()), &out]));
         for lab in scope.students_labs() {
-            let solution = format!("tests/solutions/classic-{}/src", lab.solution_crate_name());
             let sources = folder.path().join(lab.folder()).join("src");
-            copy_solution_into_handout(&clone.path().join(solution), &sources);
+            copy_solution_into_handout(&clone.path().join(solution_folder(lab)), &sources);
         }
         // An edit makes the update keep the release's example tests.
         let own_tests = folder.path().join(MY_TESTS_FOLDER).join("src/lib.rs");
