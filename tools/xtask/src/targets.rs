@@ -368,7 +368,8 @@ const MAINTAINER_TARGETS: &[Target] = &[
         ]),
     Target::new("docs", "Build the documentation as a book with interactive pages (needs python3)")
         .with_required_path("docs/book.toml"),
-    Target::new("bench", "Measure RPCs, commits per second, and the cost of long logs"),
+    Target::new("bench", "Measure RPCs, commits per second, and the cost of long logs")
+        .with_required_path("tests/benchmarks"),
     Target::new("bench-build", "Compare build times with an earlier commit")
         .with_required_path(".ci/bench-build")
         .with_variables(&[
