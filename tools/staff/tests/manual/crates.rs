@@ -82,7 +82,8 @@ fn tools_and_the_tests_of_raft_do_not_depend_on_labs() {
 }
 
 /// The dev profile optimises exactly the third-party crates that the simulated suites link, and the
-/// few in which grading and the handout generator spend their time.
+/// few in which grading and the handout generator spend their time. It also optimises all our own
+/// crates that the simulator links.
 #[test]
 fn dependencies_of_the_suites_are_optimised() {
     // Lab 1 runs in real time, so optimisation would not speed up its tests.
@@ -90,27 +91,30 @@ fn dependencies_of_the_suites_are_optimised() {
         .filter(|lab| lab.programs.is_empty() && lab.has_tests_in_workspace(&workspace()))
         .map(|lab| lab.suite);
     let suites: Vec<&str> = suites.flat_map(|name| ["-p", name]).collect();
-    let tree =
+    let arguments =
         ["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"];
-    let tree = run_cargo(&[&tree[..], &suites].concat());
+    let tree = run_cargo(&[&arguments[..], &suites].concat());
     let (ours, others): (Vec<&str>, Vec<&str>) =
         tree.lines().filter(|line| !line.is_empty()).partition(|line| line.contains(" (/"));
     let names = |lines: Vec<&str>| -> BTreeSet<String> {
         lines.iter().filter_map(|line| line.split(' ').next().map(str::to_owned)).collect()
     };
     let (ours, linked) = (names(ours), names(others));
+    let of_simulator = run_cargo(&[&arguments[..], &["-p", "simulator"]].concat());
+    let of_simulator = names(of_simulator.lines().filter(|line| line.contains(" (/")).collect());
     let manifest = read("Cargo.toml");
     let manifest: DocumentMut = manifest.parse().expect("the manifest is valid TOML");
     let packages =
         manifest["profile"]["dev"]["package"].as_table_like().expect("there are overrides");
-    let optimised: BTreeSet<String> = packages
+    let mut optimised: BTreeSet<String> = packages
         .iter()
         .filter(|(_, entry)| entry.get("opt-level").and_then(toml_edit::Item::as_integer) > Some(0))
         .map(|(name, _)| name.to_owned())
-        .filter(|name| {
-            !ours.contains(name) && !["regex-lite", "sha2", "zlib-rs"].contains(&&**name)
-        })
         .collect();
+    assert_eq!(of_simulator.difference(&optimised).next(), None, "the simulator links this crate");
+    optimised.retain(|name| {
+        !ours.contains(name) && !["regex-lite", "sha2", "zlib-rs"].contains(&&**name)
+    });
     assert_eq!(
         optimised, linked,
         "`[profile.dev.package]` in Cargo.toml (left) must list the crates that the suites link (right)"
