@@ -30,34 +30,25 @@ pub(crate) fn is_cfg_requiring_one_of(attribute: &Attribute, conditions: &[&str]
 /// `#[cfg(test)]`.
 pub(crate) struct GatedItemCollector<'a> {
     is_gate: &'a dyn Fn(&Attribute) -> bool,
-    pub(crate) items: Vec<Range<usize>>,
-    /// The modules among the items whose code is in another file.
-    pub(crate) modules: Vec<Module>,
+    /// Each item, with its module if it declares one whose code is in another file.
+    pub(crate) items: Vec<(Range<usize>, Option<Module>)>,
 }
 
 impl<'a> GatedItemCollector<'a> {
     pub(crate) fn find_in_file(file: &File, is_gate: &'a dyn Fn(&Attribute) -> bool) -> Self {
-        let mut gated = GatedItemCollector { is_gate, items: Vec::new(), modules: Vec::new() };
+        let mut gated = GatedItemCollector { is_gate, items: Vec::new() };
         gated.visit_file(file);
         gated
-    }
-
-    /// Records `node` if it has a matching attribute, and returns whether it does.
-    fn record_if_gated(&mut self, attributes: &[Attribute], node: &impl Spanned) -> bool {
-        let is_gated = attributes.iter().any(self.is_gate);
-        if is_gated {
-            self.items.push(node.span().byte_range());
-        }
-        is_gated
     }
 }
 
 impl<'ast> Visit<'ast> for GatedItemCollector<'_> {
     fn visit_item(&mut self, item: &'ast Item) {
-        if !self.record_if_gated(attributes_of(item), item) {
-            return visit::visit_item(self, item);
+        if attributes_of(item).iter().any(self.is_gate) {
+            self.items.push((item.span().byte_range(), module_of(item)));
+        } else {
+            visit::visit_item(self, item);
         }
-        self.modules.extend(module_of(item));
     }
 }
 

@@ -174,8 +174,9 @@ Read the lab page, [TASK_PAGE](TASK_PAGE), and then write the functions in `FOLD
 at a time. The documentation of each function says what it must do. Its body is a `todo!`, or a
 placeholder that is enough for the earlier milestones. A task describes its whole milestone, but you
 write only the functions that it lists, and the rest is provided. A function to review may already
-obey the new rules. You may add functions of your own. The tests use only the interface on the lab
-page, so you may delete the rest if you prefer another design.
+obey the new rules. You may add functions of your own. `make next` first checks each function with
+[unit tests](docs/src/start.md#unit-tests). All other tests use only the interface on the lab page, so
+you may skip the unit tests, and delete the rest, if you prefer another design.
 ";
 
 /// The instructions on the task page of a blank handout, in which the student designs the solution.

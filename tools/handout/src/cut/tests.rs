@@ -12,10 +12,10 @@ fn plan<'a>(parts: &'a [&'a str]) -> CutPlan<'a> {
 }
 
 /// Removes the students' code from `source` for a handout that starts at `part`. Every module that
-/// `source` declares is assumed to contain `calls(may())`.
+/// `source` declares is assumed to contain the unit test of a milestone.
 fn stub_out_from_part(source: &str, part: &str) -> StubbedFile {
     let parts = if part == "2A" { &["2A", "2B"][..] } else { &["2B"] };
-    stub_out_solution(source, &plan(parts), &|_| "fn it() { calls(may()) }".into())
+    stub_out_solution(source, &plan(parts), &|_| format!("{UNIT_TEST_MARK} 2A …"))
         .expect("valid Rust")
 }
 
@@ -87,7 +87,7 @@ fn earlier_parts_are_unchanged() {
     let [(before, _), (after, _)] =
         [EXAMPLE_SOURCE, &cut.text].map(|it| it.split_once("fn append").expect("it stays"));
     assert_eq!(before, after);
-    assert!(cut.text.contains("mod tests") && !cut.text.contains("self.log()"), "{}", cut.text);
+    assert!(cut.text.contains("fn may") && !cut.text.contains("self.log()"), "{}", cut.text);
 }
 
 #[test]
@@ -102,16 +102,14 @@ fn a_misplaced_misspelled_or_unplanned_lab_comment_is_an_error() {
 }
 
 #[test]
-fn unit_tests_are_kept_unless_they_call_a_removed_helper() {
-    let other = EXAMPLE_SOURCE.replace("core.may()", "core.vote(), \"may\"");
-    assert!(stub_out_from_part(&other, "2A").text.contains("mod tests"));
-    let elsewhere = "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\nmod tests;\n";
-    let cut = stub_out_from_part(elsewhere, "2A");
-    assert_eq!(cut.text, "\n");
-    assert_eq!(cut.modules, [Module { name: "tests".into() }]);
-    assert!(
-        stub_out_from_part(&elsewhere.replace("may", "other"), "2A").text.contains("mod tests")
-    );
+fn only_the_unit_tests_of_milestones_are_kept() {
+    let marked =
+        EXAMPLE_SOURCE.replace("fn calls", &format!("{UNIT_TEST_MARK} 2A …\n    fn calls"));
+    assert!(stub_out_from_part(&marked, "2A").text.contains("mod tests"));
+    let elsewhere = "#[cfg(test)]\nmod tests;\n";
+    assert_eq!(stub_out_from_part(elsewhere, "2A").text, elsewhere);
+    let cut = stub_out_solution(elsewhere, &plan(&["2A"]), &|_| String::new()).expect("valid Rust");
+    assert_eq!((cut.text.trim(), cut.modules), ("", vec![Module { name: "tests".into() }]));
 }
 
 #[test]
