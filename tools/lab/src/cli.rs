@@ -145,13 +145,13 @@ pub(super) struct NextArgs {
     /// Maximum number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// Go on without these rules, or the rules of these tests, until they hold; their milestones stay open
+    /// Go on without these rules, or the rules of these tests, until they hold; their milestones stay open. `unit-tests` turns a guided lab's unit tests off
     #[arg(long, value_name = "RULE", value_delimiter = ',')]
     pub(super) skip: Vec<String>,
     /// Try the rules of every milestone, even after a failure, list the results, and save nothing
     #[arg(long)]
     pub(super) all: bool,
-    /// Check only the rules of the milestone whose section has this anchor, and save nothing
+    /// Check only the rules of the milestone whose section has this anchor, such as `catch-up` or `2B/catch-up`, and save nothing
     #[arg(long, value_name = "ANCHOR", conflicts_with = "all")]
     pub(super) milestone: Option<String>,
     /// Only name the next milestone, and leave out the official tests (used by `lab watch`)

@@ -61,7 +61,7 @@ fn run_test_command(args: cli::TestArgs) -> io::Result<u8> {
     match running::plan::Plan::new(args) {
         Ok(plan) => {
             exit_if_dry_run();
-            running::workers::run(plan)
+            running::cargo_tests::run_after(|| running::workers::run(plan))
         }
         Err(refusal) => Ok(refusal.print()),
     }

@@ -87,8 +87,8 @@ pub struct StepProgress {
     pub skipped: Vec<String>,
     code: Option<CodeVersion>,
     tests: Vec<TestRecord>,
-    /// The milestones that were reached when they were last checked.
-    reached: Vec<&'static Milestone>,
+    /// The latest check of each milestone that has had one.
+    attempts: Vec<(&'static Milestone, Attempt)>,
     first_format: FirstFormat,
 }
 
@@ -96,11 +96,9 @@ impl StepProgress {
     /// Reads the results. If `code` is `None`, none of them is current.
     pub fn read(root: &Path, step: &'static Step, code: Option<CodeVersion>) -> Self {
         let (skipped, tests) = (read_skipped(root, step), TestRecord::read_all(root, step));
-        let was_reached = |milestone: &&Milestone| {
-            Attempt::read(root, step, milestone).is_some_and(|it| it.outcome == Outcome::Reached)
-        };
-        let reached = milestones_of(step).iter().filter(was_reached).collect();
-        Self { step, skipped, code, tests, reached, first_format: FirstFormat::read(root, step) }
+        let attempt = |milestone| Some((milestone, Attempt::read(root, step, milestone)?));
+        let attempts = milestones_of(step).iter().filter_map(attempt).collect();
+        Self { step, skipped, code, tests, attempts, first_format: FirstFormat::read(root, step) }
     }
 
     /// Returns the record of a test, if there is one.
@@ -133,8 +131,9 @@ impl StepProgress {
     pub fn standing_of_milestone(&self, milestone: &Milestone) -> Standing {
         let (skipped, required): (Vec<_>, Vec<_>) =
             milestone.rules.iter().partition(|rule| self.is_skipped(rule.id));
+        let last = self.attempts.iter().find(|it| it.0 == milestone).map(|it| it.1);
         // A reached milestone lacks records in format 1, and after an update has added a test.
-        let without_record = earlier_if(self.reached.contains(&milestone));
+        let without_record = earlier_if(last.is_some_and(|it| it.outcome == Outcome::Reached));
         let standing = |test: Option<_>| test.map_or(without_record, |test| self.standing_of(test));
         let mut all: Vec<_> = self.records_of(required).into_iter().map(standing).collect();
         if milestone.is_last_of(self.step) {
@@ -143,7 +142,16 @@ impl StepProgress {
                 all.push(self.standing_of_official_tests(&self.records_of(skipped)));
             }
         }
-        all.into_iter().min().unwrap_or(Standing::Passes)
+        // A failed unit test leaves only an attempt. In a last milestone, `make test-PART` may have
+        // refuted the failed attempt of other code since.
+        let has_failed = last.is_some_and(|it| {
+            it.outcome != Outcome::Reached
+                && (Some(it.code) == self.code || !milestone.is_last_of(self.step))
+        });
+        match all.into_iter().min().unwrap_or(Standing::Passes) {
+            Standing::PassedEarlier if has_failed => Standing::Open,
+            standing => standing,
+        }
     }
 
     /// Returns how a milestone is shown once it does not hold the learner back.

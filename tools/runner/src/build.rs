@@ -9,14 +9,16 @@ use std::{
     time::SystemTime,
 };
 
-use run_protocol::course::lab_of_crate;
+use run_protocol::course::{Lab, lab_of_crate};
 use tokio::{process::Command, task::spawn_blocking};
 use xtask::{
-    cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
+    cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable, test_executables},
     compiler_warnings,
     failed_build::{FailedBuild, describe_full_disk, errors_since},
     freshness, grading_warnings, labs,
+    optimisation::options_for_editing,
     recording::Recording,
+    workspace::WorkspaceKind,
 };
 
 use crate::output::print_note;
@@ -50,21 +52,37 @@ pub struct BuiltPrograms {
     pub compiler_warnings: String,
 }
 
-/// Builds these programs in the workspace at `root`. Returns `None` if the build failed, in which
-/// case Cargo has printed the errors.
+/// Builds these programs in the workspace at `root`, after an edit. Returns `None` if the build
+/// failed, in which case Cargo has printed the errors.
 ///
 /// # Errors
 /// If cargo cannot be started.
 pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<BuiltPrograms>> {
     let lock = reveal_hidden_changes(root).await;
     let recording = lock.as_ref().and_then(|_| Recording::start(root));
-    let command = cargo_command(root, &cargo_build_arguments(programs));
+    let command = command_after_edit(root, programs);
     let Some(messages) = build_and_advise(command, root, programs).await? else { return Ok(None) };
     let Some(folder) = folder_of_executables(&messages) else { return Ok(None) };
     if let Some(recording) = recording {
         recording.finish(&folder, programs);
     }
     Ok(Some(BuiltPrograms { folder, compiler_warnings: compiler_warnings::of_build(&messages) }))
+}
+
+/// Builds the cargo tests of `lab` that the option `target` selects, without printing anything.
+/// Returns their executable, or `None` if they do not compile.
+///
+/// # Errors
+/// If cargo cannot be started.
+pub async fn build_tests_of_lab(
+    root: &Path,
+    lab: &Lab,
+    target: &str,
+) -> io::Result<Option<PathBuf>> {
+    let arguments = ["test", "--no-run", JSON_MESSAGES_FLAG, "--package", lab.solution, target];
+    let mut command = cargo_command(root, &arguments);
+    let output = command.args(options_for_editing(root, lab)).output().await?;
+    Ok(test_executables(&output.stdout).pop().filter(|_| output.status.success()))
 }
 
 /// Like `build`, but for a copy of a workspace. The copy's crates must have a different version
@@ -151,8 +169,7 @@ pub async fn build_quietly(
     programs: &[&str],
 ) -> io::Result<Result<PathBuf, CompileErrors>> {
     let _lock = reveal_hidden_changes(root).await;
-    let mut command = cargo_command(root, &cargo_build_arguments(programs));
-    let output = command.arg(JSON_MESSAGES_FLAG).output().await?;
+    let output = command_after_edit(root, programs).arg(JSON_MESSAGES_FLAG).output().await?;
     let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
     Ok(if output.status.success() {
         folder_of_executables(&output.stdout).ok_or_else(errors)
@@ -183,6 +200,15 @@ fn cargo_command(root: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root).stdin(Stdio::null()).kill_on_drop(true);
     command.args(arguments).arg("--quiet");
+    command
+}
+
+/// Returns the command that builds these programs as `make next` does.
+fn command_after_edit(root: &Path, programs: &[&str]) -> Command {
+    let mut command = cargo_command(root, &cargo_build_arguments(programs));
+    let labs = WorkspaceKind::of(root).learners_labs();
+    let edited = labs.into_iter().rfind(|lab| programs.contains(&lab.suite));
+    command.args(edited.into_iter().flat_map(|lab| options_for_editing(root, lab)));
     command
 }
 

@@ -8,8 +8,11 @@ use std::{
 
 use xtask::original_files::ORIGINAL_FILES_ARCHIVE;
 pub use xtask::{
+    DRIVER_FOR_UNIT_TESTS_VARIABLE,
     files::{is_hidden_or_editor_file, list_source_entries},
-    guided::{DRIVER_FOR_UNIT_TESTS_VARIABLE, describe_functions},
+    guided::{
+        Unwritten, describe_functions, first_unwritten, location_of, unit_tests_of_milestones,
+    },
     workspace::{WorkspaceKind, is_guided},
 };
 

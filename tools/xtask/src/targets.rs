@@ -148,6 +148,8 @@ const STUDENT_TARGETS: &[Target] = &[
             ("SEED=4711", "check again, with this seed"),
             ("JOBS=1", "how many test runs execute in parallel"),
             ("ARGS=--skip=RULE", "go on without this rule; its milestone stays open"),
+            ("ARGS=--skip=unit-tests", "go on without the unit tests of a guided lab"),
+            ("ARGS=--milestone=ANCHOR", "check only the milestone with this anchor, as in 2B/catch-up"),
             ("ARGS=--all", "try the rules of every milestone, and list the results"),
         ]),
     Target::new("progress", "Show which parts and milestones pass, without running anything"),

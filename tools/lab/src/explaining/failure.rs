@@ -24,6 +24,7 @@ use crate::{
     explaining::{
         last_events,
         screen::{Explanation, Part, rows_left, rows_of},
+        source_functions::is_given_code,
         task_lines,
     },
     running::{
@@ -105,6 +106,8 @@ pub(crate) struct Report {
     next: Option<String>,
     /// Whether that command would find more than the replay, as `make why` and `make shrink` do.
     needs_next: bool,
+    /// The one command that helps most, unless the report shows the cause or the faulty line.
+    pub(crate) tool: Option<String>,
     /// Whether nothing explains the failure, and the run is short enough to be shrunk at once.
     pub(crate) is_worth_shrinking: bool,
 }
@@ -168,6 +171,10 @@ impl Report {
         let mut commands =
             suggested_commands(job, outcome, failure, readable, why, diagnosis.as_ref());
         commands.sort_by_key(|(name, _)| !(*name == "why" || needs_shrinking && *name == "shrink"));
+        let is_evident = has_cause || has_lock || has_stack(failure) || runs_programs(&job.case);
+        let best = commands.first().filter(|(name, _)| report.needs_next || *name == "history");
+        let tool = best.map(|(_, line)| line.clone()).or_else(|| readable.map(logs_command));
+        report.tool = tool.filter(|_| !is_evident);
         if !is_handout_todo_panic(failure) {
             let details = trace.as_ref().map_or_else(String::new, last_events::full_report_details);
             let tasks = task_lines::tasks_missing_from_places(&outcome.record, failure);
@@ -216,6 +223,21 @@ impl Report {
         let ending =
             indented(faults, 4) + &self.file_line() + &timeline.collect::<String>() + command;
         format!("{title}{}{ending}", self.explanation.fit(rows_left(&[title, &ending, totals])))
+    }
+
+    /// Removes the locations in the tests' sources, which the full report still has.
+    pub(crate) fn omit_paths_of_tests(&mut self) {
+        if let Some(first) = self.explanation.lines_mut(Part::Message).first_mut()
+            && let Some((_, message)) =
+                first.strip_prefix("    tests/").and_then(|it| it.split_once(": "))
+        {
+            *first = format!("    {message}");
+        }
+        for part in [Part::Stack, Part::Places] {
+            let is_in_test =
+                |line: &str| caller_in(line).is_some_and(|it| it.0.starts_with("tests/"));
+            self.explanation.lines_mut(part).retain(|line| !is_in_test(line));
+        }
     }
 
     /// Adds a heading and the last lines that the run has printed, if `prints` is not empty.
@@ -277,13 +299,16 @@ fn explain_failure(
     // The tasks are chosen separately, and the note about skipped checks follows the results.
     let tasks = record.tasks.iter().map(|tasks| &tasks.sentence);
     let elsewhere: Vec<&String> = tasks.chain(&record.unchecked).collect();
-    let has_stack = failure.kind == FailureKind::Panic || replay::is_cut_short(failure);
+    let is_given =
+        |place: &str| caller_in(place).is_some_and(|(file, line)| is_given_code(file, line));
     let quote = task_lines::quote_panicking_line(record, failure);
     explanation.add(Part::Stack, &quote);
-    for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
+    for place in
+        failure.places.iter().filter(|place| !elsewhere.contains(place) && !is_given(place))
+    {
         // Once the solution's own line is shown, a remark on the panic matters more than a caller.
         let is_minor = !quote.is_empty() && place.starts_with(Failure::CALLER_PREFIX);
-        let part = if has_stack && !is_minor { Part::Stack } else { Part::Places };
+        let part = if has_stack(failure) && !is_minor { Part::Stack } else { Part::Places };
         explanation.add(part, &indented(place, 4));
     }
     // A diagnosis or a stated cause is more precise than the servers' states. In real time there
@@ -295,6 +320,18 @@ fn explain_failure(
         explanation.add(Part::Servers, &indented(&servers.join("\n"), 4));
     }
     explanation
+}
+
+/// Returns whether the failure's places are the lines that the code was executing.
+fn has_stack(failure: &Failure) -> bool {
+    failure.kind == FailureKind::Panic || replay::is_cut_short(failure)
+}
+
+/// Returns the file and the line in a sentence that names a caller.
+fn caller_in(place: &str) -> Option<(&str, u32)> {
+    let location = place.trim().strip_prefix(Failure::CALLER_PREFIX)?.split_whitespace().next()?;
+    let (file, line) = location.rsplit_once(':')?;
+    Some((file, line.parse().ok()?))
 }
 
 /// Removes the message of a process's panic from its line, if the failure's message or an earlier

@@ -1,14 +1,21 @@
 //! Finds the function that contains a line of the learner's source, and whether a guided handout
 //! came with that line.
 
+use runner::workspace::{read_guided_original, read_source};
+
 /// Returns the name of the last function that begins at or before `line`, which counts from 1.
 pub(crate) fn function_at(source: &str, line: u32) -> Option<&str> {
     source.lines().take(line as usize).filter_map(declared_function).last()
 }
 
+/// Returns whether a guided handout came with this line of a file.
+pub(crate) fn is_given_code(file: &str, line: u32) -> bool {
+    read_guided_original(file).is_some_and(|it| is_given_line(&read_source(file), line, &it))
+}
+
 /// Returns whether `original` has this line of `source` in a function of the same name, which is
 /// not marked as one that learners write.
-pub(crate) fn is_given_line(source: &str, line: u32, original: &str) -> bool {
+fn is_given_line(source: &str, line: u32, original: &str) -> bool {
     let function = function_at(source, line);
     let code = source.lines().take(line as usize).last().map(str::trim);
     let (mut given_function, mut is_marked) = (None, false);

@@ -14,7 +14,7 @@ use runner::{
 
 use crate::explaining::{
     screen::{Explanation, Part},
-    source_functions::is_given_line,
+    source_functions::is_given_code,
 };
 
 /// The maximum number of characters that are quoted of a source line.
@@ -108,9 +108,7 @@ fn thin_out_earlier_labs(all: &mut Vec<&TaskLocation>, tested: &Lab, are_in_ques
 /// with. The given loops wait there in every correct run too.
 fn waits_in_given_code(tasks: &TaskLocation) -> bool {
     let Some((file, line)) = &tasks.solution_line else { return false };
-    matches!(tasks.state, TaskState::Idle | TaskState::Active)
-        && workspace::read_guided_original(file)
-            .is_some_and(|original| is_given_line(&workspace::read_source(file), *line, &original))
+    matches!(tasks.state, TaskState::Idle | TaskState::Active) && is_given_code(file, *line)
 }
 
 /// Returns a line for all tasks that the failure itself does not list, for the full report.

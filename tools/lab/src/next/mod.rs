@@ -2,19 +2,26 @@
 //!
 //! | file | job |
 //! | --- | --- |
-//! | `walk` | chooses the milestones to check, and tells a new task from a failed attempt |
+//! | `walk` | chooses the milestones to check |
+//! | `stop` | tells a new task from a failed attempt |
 //! | `check` | decides whether the rules of one milestone hold |
 //! | `requirements` | finds the tests of a milestone, and the rule that a run has broken |
 //! | `runs` | runs their tests on a fixed number of seeds |
 //! | `overlap` | runs tests of real processes together, also across milestones |
-//! | `screen`, `status_line` | have the texts |
+//! | `unit_tests`, `unit_runs` | check the functions of a guided lab, before any simulation |
+//! | `screen`, `failed_check`, `unit_screen`, `status_line` | have the texts |
 
 mod check;
+mod failed_check;
 mod overlap;
 pub(crate) mod requirements;
 mod runs;
 mod screen;
 mod status_line;
+mod stop;
+mod unit_runs;
+mod unit_screen;
+mod unit_tests;
 mod walk;
 
 use std::{env, io, os::unix::process::CommandExt, process::Command};
@@ -33,10 +40,12 @@ use runner::{
     workspace::{self, WorkspaceKind},
 };
 
-pub(crate) use self::screen::describe_broken_rule;
+pub(crate) use self::failed_check::describe_broken_rule;
 use self::{
     check::{Checker, Scope, Unmet},
     requirements::{Place, breaks_unneeded_rule},
+    stop::Cause,
+    unit_tests::{UNIT_TESTS_ID, UnitTests},
 };
 use crate::{
     cli::NextArgs,
@@ -67,6 +76,9 @@ pub(super) fn run(args: &NextArgs) -> io::Result<u8> {
         Checker::new(saved, &steps, args.seed.unwrap_or_else(seed::random), args.jobs);
     checker.reuses_passes = args.seed.is_none();
     skipped.iter().for_each(|(step, id)| checker.set_skipped(step, id, true));
+    if !checker.skipped.iter().any(|id| id == UNIT_TESTS_ID) {
+        checker.unit_tests = UnitTests::find(steps[0].lab());
+    }
     workers::new_runtime(1)?.block_on(async {
         let mut signals = TerminationSignals::new()?;
         let work = async {
@@ -105,16 +117,14 @@ impl Request {
         };
         steps.retain(|step| step.lab() == lab);
         let mut places = Place::all(&steps);
-        if let Some(anchor) = &args.milestone {
-            let anchors: Vec<_> = places.iter().map(|place| place.milestone.section).collect();
-            places.retain(|place| place.milestone.section == anchor);
-            if places.is_empty() {
-                let anchors = anchors.join(", ");
-                return Err(format!("there is no milestone `{anchor}`; there are {anchors}"));
-            }
+        if let Some(name) = &args.milestone {
+            places = vec![milestone_named(name, &places)?];
         }
         let (mut runs, mut skipped) = (Vec::new(), Vec::new());
         let mut unknown = args.skip.clone();
+        if unknown.extract_if(.., |id| id == UNIT_TESTS_ID).count() > 0 {
+            skipped.extend(lab.steps().map(|step| (step, UNIT_TESTS_ID.to_owned())));
+        }
         for place in &places {
             let requirements = place.requirements().ok_or_else(|| {
                 format!(
@@ -144,6 +154,21 @@ impl Request {
     }
 }
 
+/// Returns the only one of `places` that has this anchor, which may follow its step and a slash.
+fn milestone_named(name: &str, places: &[Place]) -> Result<Place, String> {
+    let full_name = |place: &Place| format!("{}/{}", place.step.name, place.milestone.section);
+    let list = |places: &[Place]| places.iter().map(full_name).collect::<Vec<_>>().join(", ");
+    let mut named = places.to_vec();
+    named.retain(|it| it.milestone.section == name || full_name(it).eq_ignore_ascii_case(name));
+    match named[..] {
+        [place] => Ok(place),
+        [] => Err(format!("there is no milestone `{name}`; there are {}", list(places))),
+        _ => {
+            Err(format!("several parts have a milestone `{name}`; choose one of {}", list(&named)))
+        }
+    }
+}
+
 async fn show_next_milestone(
     checker: &mut Checker,
     steps: &[&'static Step],
@@ -155,8 +180,10 @@ async fn show_next_milestone(
             .map_or(Ok(PASSED), |driver| Err(Command::new(driver).args(["next", "--"]).exec()));
     };
     let is_task = stop.outcome == Outcome::NotBegun;
-    if !is_task {
-        trace_failure(&mut stop.unmet).await?;
+    if let Cause::Run(unmet) = &mut stop.cause
+        && (!is_task || screen::task_has_diagnosis(unmet))
+    {
+        trace_failure(unmet).await?;
     }
     print_line(&screen::open_milestone(checker, steps, &stop))?;
     Ok(if is_task { PASSED } else { FAILED })
@@ -178,16 +205,17 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
             None if checker.mark_of(place.step, place.milestone) != Mark::Reached => "open  ",
             None => "passed",
         };
-        let limit = if unmet.is_none() && place.is_last() { " (only its rules)" } else { "" };
+        let has_more = place.is_last() || checker.unit_tests.is_some();
+        let limit = if unmet.is_none() && has_more { " (only its rules)" } else { "" };
         print_line(&format!("{word}  {}  {}{limit}", place.step.name, place.milestone.title))?;
         screen::remarks(checker, |other| other == place).lines().for_each(print_note);
         let Some(mut unmet) = unmet else { continue };
         code = FAILED;
         if explains {
             trace_failure(&mut unmet).await?;
-            print_line(screen::failed_check(checker, &unmet, note_for_last_screen()).trim_end())?;
+            print_line(failed_check::in_full(checker, &unmet, note_for_last_screen()).trim_end())?;
         } else {
-            screen::failed_check_in_brief(&unmet).lines().for_each(print_note);
+            failed_check::in_brief(&unmet).lines().for_each(print_note);
         }
     }
     if !explains || code == PASSED {

@@ -1,12 +1,15 @@
 //! Connects the table of milestones with the tests that have been built.
 
-use milestones::{Milestone, Purpose, Rule, milestones_of};
+use milestones::{Function, Guide, Milestone, Purpose, Rule, milestones_of};
 use progress::{extra_tests_id, official_tests_id};
 use run_protocol::{
     JudgedRule, Judgement, TestCase, TestKind,
     course::{Lab, Step, is_my_test, lab_of_part},
 };
-use runner::suites;
+use runner::{
+    suites,
+    workspace::{self, Unwritten},
+};
 
 use crate::running::report::JobOutcome;
 
@@ -36,6 +39,40 @@ impl Place {
     /// Returns a key that sorts the milestones of one lab.
     pub(super) fn order(&self) -> (Option<usize>, usize) {
         (self.step.lab().steps().position(|step| step == self.step), self.index)
+    }
+
+    /// Returns the lines that name the milestone's functions. There are none unless the lab is guided.
+    pub(super) fn describe_functions(&self) -> String {
+        workspace::describe_functions(
+            &workspace::find_root().unwrap_or_default(),
+            self.step,
+            self.milestone,
+        )
+    }
+
+    /// Returns whether the learner does this milestone by filling in our functions.
+    pub(super) fn is_guided(&self) -> bool {
+        !self.describe_functions().is_empty()
+    }
+
+    /// Returns the functions that are new in this milestone of a guided lab.
+    pub(super) fn new_functions(&self) -> &'static [Function] {
+        Guide::of(self.step, self.milestone).map_or(&[], |guide| guide.writes)
+    }
+
+    pub(super) fn is_new_function(&self, function: &Function) -> bool {
+        self.new_functions().iter().any(|new| new.is(function))
+    }
+
+    /// Returns the first of these functions of the milestone's lab that is still as handed out.
+    pub(super) fn first_unwritten(&self, functions: &[Function]) -> Option<Unwritten> {
+        workspace::first_unwritten(&workspace::find_root()?, self.step.lab(), functions)
+    }
+
+    /// Returns whether the milestone has new functions, and the learner has written all of them.
+    pub(super) fn is_written(&self) -> bool {
+        let new = self.new_functions();
+        !new.is_empty() && self.is_guided() && self.first_unwritten(new).is_none()
     }
 
     /// Returns what the milestone requires, in order, or `None` if a test has not been built.

@@ -1,40 +1,52 @@
 //! The texts of `lab next`.
 
-use milestones::{Purpose, Rule, milestones_of};
+use milestones::{Purpose, milestones_of};
 use progress::{Mark, Outcome, checklist, lab_heading};
-use run_protocol::{Clock, FailureKind, TestCase, course::Step, shell::variables_for_make_command};
+use run_protocol::{course::Step, shell::variables_for_make_command};
 use runner::{
     compiler_warnings::forgotten_awaits,
     failure::is_todo_panic,
-    output::{TERMINAL_COLUMNS, indented, wrap},
-    words::repetition_label,
-    workspace::{self, WorkspaceKind},
+    output::{TERMINAL_COLUMNS, wrap},
+    workspace::{self, Unwritten, WorkspaceKind},
 };
 
 use super::{
-    check::{Checker, Unmet},
-    requirements::{Place, Subject, broken_rule},
-    walk::Stop,
+    check::{Checker, NewTick, Unmet},
+    failed_check,
+    requirements::{Place, Subject},
+    stop::{Cause, Stop, is_in_earlier_work, may_lack_code},
+    unit_screen,
+    unit_tests::{UNIT_TESTS_ID, UnitFailure},
 };
 use crate::{
-    explaining::{
-        failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
-        screen::{printed_line, rows_left},
-        source_functions::function_at,
-    },
-    running::{blocking_call::note_for_last_screen, plan::runs_programs, report::JobOutcome},
+    explaining::{failure::replay_line, screen::printed_line, source_functions::function_at},
+    running::blocking_call::note_for_last_screen,
 };
 
-/// The number of lines of a test's message in a brief description.
-const MESSAGE_LINES_MAX: usize = 6;
 /// The number of rows in which a new task shows why its check fails.
 const NEW_TASK_FAILURE_ROWS_MAX: usize = 4;
-/// The number of lines that are shown of what a failed run has printed.
-const PRINTED_LINES_MAX: usize = 5;
+/// More new ticks than this are counted, and not listed.
+const LISTED_TICKS_MAX: usize = 4;
 
-/// Describes the first milestone in `steps` that is not reached.
+/// Describes the first milestone in `steps` that is not reached. The terminal may show only the
+/// last rows, so those have the new ticks, and the task or the failure.
 pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
-    let Place { step, index, .. } = stop.unmet.place;
+    let then = format!("{}then:   {}", last_notes(checker), make_next(checker, stop.place.step));
+    match (&stop.cause, stop.outcome) {
+        (_, Outcome::NotBegun) => overview(checker, steps, stop) + &new_task(checker, stop, &then),
+        (Cause::Run(unmet), _) => {
+            overview(checker, steps, stop) + &failed_run(checker, stop, unmet, &then)
+        }
+        // Unit tests run first, so nothing is known about the other milestones.
+        (Cause::UnitTest(failure), _) => {
+            lab_heading(stop.place.step) + &failed_unit_test(checker, stop, failure) + &then
+        }
+    }
+}
+
+/// Shows what the command has found out about the milestones before the open one.
+fn overview(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
+    let Place { step, index, .. } = stop.place;
     let mut text = lab_heading(step);
     for earlier in steps.iter().take_while(|earlier| **earlier != step) {
         text += &earlier_step(checker, earlier, stop.deferred.contains(earlier));
@@ -42,83 +54,156 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
     text += &format!("Part {}, {}:\n", step.name, step.title);
     text += &checklist(step, index, |milestone| checker.mark_of(step, milestone));
     text += &reuse_note(checker);
+    if checker.has_sampled {
+        text += "(Older milestones ran with one new seed. They get all before a part is ticked.)\n";
+    }
     // In the open milestone, a situation may fail to come about only because code is missing.
     text += &unchecked_rules(checker, |place| place.step == step && place.index < index);
     // A learner may finish a step at once, so the advice of earlier steps has to be shown too.
-    text += &tolerated_failures(checker, |place| place.order() < stop.unmet.place.order());
+    text += &tolerated_failures(checker, |place| place.order() < stop.place.order());
     // Until all rules of a part hold, its messages may still lack fields.
-    if stop.outcome != Outcome::NotBegun && !stop.unmet.requirement.subject.is_rule() {
+    let is_after_rules = matches!(&stop.cause, Cause::Run(it) if !it.requirement.subject.is_rule());
+    if stop.outcome != Outcome::NotBegun && is_after_rules {
         text += &referee_note(checker, step);
     }
-    let state = match stop.outcome {
-        Outcome::Broken => "has passed before, but fails now",
-        Outcome::Failed => "is not reached yet",
-        Outcome::NotBegun | Outcome::Reached => "is next",
-    };
-    // List no functions for a milestone that has passed before, because any edit may have broken it.
-    let task = match stop.outcome {
-        Outcome::Broken => wrapped(stop.unmet.place.milestone.task),
-        _ => task(stop.unmet.place),
-    };
-    text += &format!(
-        "\n{}Milestone {} {state}. Your task:\n{task}\n",
-        unseen_milestones(checker),
-        index + 1
-    );
-    let then = format!("{}then:   {}", note_for_last_screen(), make_next(checker, step));
-    if stop.outcome == Outcome::NotBegun {
-        return text + &new_task(&stop.unmet) + &then;
-    }
-    if stop.may_be_unwritten && can_be_due_to_missing_code(&stop.unmet.run) {
-        text += "This milestone is new, so the failure may only show that its code is missing.\n";
-    }
-    let is_linked = stop.unmet.broken_rule().is_some_and(|(place, _)| place == stop.unmet.place);
-    // The checklist and the task have usually scrolled off the screen, so repeat their essentials.
-    let advice = if stop.outcome == Outcome::Broken { " Did an edit break it?" } else { "" };
-    let mut last_lines =
-        printed_line(&format!("Milestone {} of part {} {state}.{advice}", index + 1, step.name));
-    if stop.may_be_unwritten {
-        last_lines += &functions(stop.unmet.place);
-        last_lines.extend((!is_linked).then(|| format!("task:   {}\n", section(stop.unmet.place))));
-    }
-    text + &failed_check(checker, &stop.unmet, &(last_lines + &then))
+    text + "\n" + &lessons(checker)
 }
 
-/// Names the milestones of a guided lab that have been reached before their task was ever shown.
-/// The documentation of an earlier function often includes a later rule.
-fn unseen_milestones(checker: &Checker) -> String {
-    let is_guided = workspace::find_root().is_some_and(|root| workspace::is_guided(&root));
-    let of_steps = checker.reached_unseen.chunk_by(|one, other| one.step == other.step);
-    let describe = |places: &[Place]| {
-        let numbers: Vec<_> = places.iter().map(|place| (place.index + 1).to_string()).collect();
-        let plural = if numbers.len() > 1 { "s" } else { "" };
-        format!("milestone{plural} {} of part {}", numbers.join(", "), places[0].step.name)
+/// Shows a task that the learner has not begun, with the place at which to begin. The text ends
+/// with `then`.
+fn new_task(checker: &Checker, stop: &Stop, then: &str) -> String {
+    let place = stop.place;
+    let above = format!(
+        "{}Milestone {} is next. Your task:\n{}\n",
+        new_ticks(checker),
+        place.index + 1,
+        task(place)
+    );
+    let below = format!("{}read:   {}\n{then}", forgotten_awaits(place.step.lab()), section(place));
+    let start = match &stop.cause {
+        Cause::UnitTest(UnitFailure { unwritten: Some(needed), .. }) => {
+            let first = place.first_unwritten(place.new_functions());
+            // Only the unit tests may keep a learner who does not want the function from going on.
+            let skip = (!stop.is_new).then(|| skip_unit_tests(checker, place));
+            begin_at(first.as_ref().filter(|_| stop.is_new).unwrap_or(needed))
+                + &skip.unwrap_or_default()
+        }
+        Cause::UnitTest(failure) => format!("So far, {}", unit_screen::describe(failure)),
+        Cause::Run(unmet) if task_has_diagnosis(unmet) => {
+            failed_check::below_task(&above, unmet, &below)
+        }
+        Cause::Run(unmet) => start_of_task(unmet),
     };
-    let list = of_steps.map(describe).collect::<Vec<_>>().join(", and ");
-    if list.is_empty() || !is_guided {
-        return String::new();
+    above + &start + &below
+}
+
+/// Returns whether the screen of a new task explains its failed run. It does if a guided milestone
+/// has no function left to write, because the run is then the only hint at what is missing.
+pub(super) fn task_has_diagnosis(unmet: &Unmet) -> bool {
+    unmet.place.is_guided() && unwritten_function(unmet).is_none()
+}
+
+/// Describes a run that has failed although the learner has begun its milestone.
+fn failed_run(checker: &Checker, stop: &Stop, unmet: &Unmet, then: &str) -> String {
+    let (place, number) = (stop.place, stop.place.index + 1);
+    let is_unseen = stop.is_new && !is_in_earlier_work(unmet);
+    // A failure in earlier work has nothing to do with the task. Any edit may break a milestone.
+    let mut text = match stop.outcome {
+        _ if is_unseen || !unmet.requirement.subject.is_rule() => String::new(),
+        Outcome::Broken => format!(
+            "Milestone {number} {}. Your task:\n{}\n",
+            state(stop),
+            wrapped(place.milestone.task)
+        ),
+        _ => format!("Milestone {number} {}. Your task:\n{}\n", state(stop), task(place)),
+    };
+    if stop.is_new && may_lack_code(unmet) && !place.is_written() {
+        text += "This milestone is new, so the failure may only show that its code is missing.\n";
     }
-    let sentence = format!("Your code also passes {list}. Read about that on the page anyway.");
-    wrap(&sentence, "", "", TERMINAL_COLUMNS)
+    let mut last_lines = new_ticks(checker) + &state_line(stop);
+    if is_unseen {
+        let task = format!("Your task: {}", place.milestone.task);
+        // Without new ticks, the rows are better spent on the failure.
+        *(if checker.new_ticks.is_empty() { &mut text } else { &mut last_lines }) +=
+            &wrapped(&task);
+        let is_linked = unmet.broken_rule().is_some_and(|(own, _)| own == place);
+        last_lines.extend((!is_linked).then(|| format!("task:   {}\n", section(place))));
+    }
+    text + &failed_check::in_full(checker, unmet, &(last_lines + then))
+}
+
+fn failed_unit_test(checker: &Checker, stop: &Stop, failure: &UnitFailure) -> String {
+    let UnitFailure { place, file, test, panic, .. } = failure;
+    let command = checker.unit_tests.as_ref().map(|tests| tests.command()).unwrap_or_default();
+    let number = place.index + 1;
+    [
+        format!("\nThe task of milestone {number}:\n{}\n", task(*place)),
+        unit_screen::describe(failure),
+        unit_screen::last_prints(panic),
+        format!("test:   {}:{}\nreplay: {command} {}\n", file.display(), test.line, test.name),
+        skip_unit_tests(checker, *place),
+        format!("read:   {}\n", section(*place)),
+        new_ticks(checker),
+        state_line(stop),
+    ]
+    .concat()
+}
+
+fn skip_unit_tests(checker: &Checker, place: Place) -> String {
+    format!("if you leave our design: {}\n", skip_command(checker, place, UNIT_TESTS_ID))
+}
+
+fn state(stop: &Stop) -> &'static str {
+    if stop.outcome == Outcome::Broken {
+        "has passed before, but fails now"
+    } else {
+        "is not reached yet"
+    }
+}
+
+/// Names the milestone whose check has failed, because its checklist has usually scrolled off.
+fn state_line(stop: &Stop) -> String {
+    let advice = if stop.outcome == Outcome::Broken { " Did an edit break it?" } else { "" };
+    let Place { step, index, .. } = stop.place;
+    printed_line(&format!("Milestone {} of part {} {}.{advice}", index + 1, step.name, state(stop)))
+}
+
+/// Returns the notes that belong to the last rows of every screen.
+fn last_notes(checker: &Checker) -> String {
+    checker.unit_tests.as_ref().map(unit_screen::note).unwrap_or_default() + note_for_last_screen()
+}
+
+/// Lists the milestones that the learner has just reached.
+fn new_ticks(checker: &Checker) -> String {
+    let name = |NewTick { place, .. }: &NewTick| {
+        format!("{}.{} {}", place.step.name, place.index + 1, place.milestone.title)
+    };
+    match &checker.new_ticks[..] {
+        all @ [.., last] if all.len() > LISTED_TICKS_MAX => {
+            printed_line(&format!("new: [x] {} milestones, up to {}", all.len(), name(last)))
+        }
+        all => all.iter().map(|tick| printed_line(&format!("new: [x] {}", name(tick)))).collect(),
+    }
+}
+
+/// Says what the milestones have proved that were reached before their task was ever shown. There
+/// is no lesson for somebody who has done many at once.
+fn lessons(checker: &Checker) -> String {
+    let lesson = |NewTick { place, .. }: &NewTick| {
+        let rule = place.milestone.rules.iter().find(|rule| rule.purpose != Purpose::Advice)?;
+        let (number, step) = (place.index + 1, place.step.name);
+        let heading =
+            format!("Your code also passes milestone {number} of part {step}. Its main rule is:");
+        Some(format!("{heading}\n{}", wrapped(rule.statement)))
+    };
+    let all: Vec<_> =
+        checker.new_ticks.iter().filter(|it| !it.was_shown).filter_map(lesson).collect();
+    if all.len() > LISTED_TICKS_MAX { String::new() } else { all.concat() }
 }
 
 /// Returns a milestone's task, with its functions if the lab is guided.
 fn task(place: Place) -> String {
-    wrapped(place.milestone.task) + &functions(place)
-}
-
-fn functions(Place { step, milestone, .. }: Place) -> String {
-    workspace::describe_functions(&workspace::find_root().unwrap_or_default(), step, milestone)
-}
-
-/// Returns whether missing code can cause the run's failure. Missing code neither stops the virtual
-/// clock nor ends the process.
-fn can_be_due_to_missing_code(JobOutcome { record, .. }: &JobOutcome) -> bool {
-    match record.failure.as_ref().map(|failure| failure.kind) {
-        Some(FailureKind::Died) => false,
-        Some(FailureKind::Hang) => record.clock == Clock::Real,
-        _ => true,
-    }
+    wrapped(place.milestone.task) + &place.describe_functions()
 }
 
 /// Says that no milestone of `steps` holds the learner back, and what the learner can do now.
@@ -132,8 +217,8 @@ pub(super) fn all_reached(
     text.extend(steps.iter().map(|step| earlier_step(checker, step, false)));
     text += &[reuse_note(checker), remarks(checker, |_| true), referee_note(checker, steps[0])]
         .concat();
-    text += &(unseen_milestones(checker) + &forgotten_awaits(lab));
-    text += note_for_last_screen();
+    text += &[lessons(checker), new_ticks(checker), forgotten_awaits(lab), last_notes(checker)]
+        .concat();
     let own = kind.learners_labs();
     if steps.len() == lab.steps().count() && own.contains(&lab) {
         let last = steps[steps.len() - 1].name;
@@ -190,31 +275,28 @@ pub(super) fn one_line(Place { step, index, milestone }: Place) -> String {
     format!("milestone {number} of {count} in {}: {title} (`make next` explains it)", step.name)
 }
 
-/// Names the rule that a run has proved broken, if there is one, for `lab test`.
-pub(crate) fn describe_broken_rule(case: &TestCase, run: &JobOutcome) -> String {
-    let Some((place, rule)) = broken_rule(case, run) else { return String::new() };
-    let label = match rule.purpose {
-        Purpose::Advice => "    advice that is not followed: ".to_owned(),
-        Purpose::NextLabTests => {
-            format!("    broken rule, which only {} demands: ", next_lab(place))
-        }
-        _ => "    broken rule: ".to_owned(),
+/// Returns the function whose `todo!` the run has reached, or else one that its milestone lacks.
+fn unwritten_function(Unmet { place, run, .. }: &Unmet) -> Option<Unwritten> {
+    let Some(todo) = run.record.failure.as_ref().filter(|failure| is_todo_panic(failure)) else {
+        return place.first_unwritten(place.new_functions());
     };
-    wrap(rule.statement, &label, "        ", TERMINAL_COLUMNS)
-        + &format!("    read: {}\n", section(place))
+    let source = workspace::read_source(&todo.file);
+    let function = function_at(&source, todo.line).unwrap_or_default().to_owned();
+    Some(Unwritten { function, file: todo.file.clone(), line: todo.line as usize, is_todo: true })
 }
 
-/// Says where a task begins and what to read. The code may only be missing, so a failure gets just a
-/// few rows, and no blame.
-fn new_task(unmet: &Unmet) -> String {
+fn begin_at(Unwritten { function, file, line, is_todo }: &Unwritten) -> String {
+    let body = if *is_todo { "`todo!`" } else { "placeholder" };
+    let owner = if function.is_empty() { String::new() } else { format!(" of `{function}`") };
+    printed_line(&format!("Begin at the {body}{owner} in {file}:{line}."))
+}
+
+/// Says where a task begins. The code may only be missing, so a failure gets just a few rows, and no
+/// blame.
+fn start_of_task(unmet: &Unmet) -> String {
     let failure = unmet.run.record.failure.as_ref();
-    let start = match failure.filter(|failure| is_todo_panic(failure)) {
-        Some(todo) => {
-            let source = workspace::read_source(&todo.file);
-            let function = function_at(&source, todo.line).map(|name| format!(" of `{name}`"));
-            let function = function.unwrap_or_default();
-            printed_line(&format!("Begin at the `todo!`{function} in {}:{}.", todo.file, todo.line))
-        }
+    let start = match unwritten_function(unmet) {
+        Some(function) => begin_at(&function),
         None => format!(
             "So far, the test `{}` fails:\n{}If you have already written it, this says more:\n    {}\n",
             unmet.job.case.name,
@@ -222,11 +304,10 @@ fn new_task(unmet: &Unmet) -> String {
             check_command(unmet.place)
         ),
     };
-    let prints = last_prints(unmet);
+    let prints = failed_check::last_prints(unmet);
     let replay =
         if prints.is_empty() { String::new() } else { replay_line(&unmet.job, &unmet.run) + "\n" };
-    let awaits = forgotten_awaits(unmet.place.step.lab());
-    format!("{start}{prints}{awaits}\n{replay}read:   {}\n", section(unmet.place))
+    format!("{start}{prints}\n{replay}")
 }
 
 /// Returns the first lines of a failure's message that fit into a few rows. A long first line loses
@@ -246,100 +327,6 @@ fn message_in_few_rows(message: &str) -> String {
         text += &line;
     }
     text
-}
-
-/// Shows the end of what the failed run has printed, if anything. The prints of real processes are
-/// in their timeline instead.
-fn last_prints(Unmet { job, run, .. }: &Unmet) -> String {
-    let lines = run.output.last_prints(PRINTED_LINES_MAX);
-    if lines.is_empty() || runs_programs(&job.case) {
-        return String::new();
-    }
-    let label = repetition_label(run.record.clock);
-    format!("The run last printed this (the command after `{label}:` shows more):\n")
-        + &indented(&lines.join("\n"), 4)
-}
-
-/// Describes a failed check with the report of its run, and says what to do about it. The text ends
-/// with `last_lines`, and fits on one screen.
-pub(super) fn failed_check(checker: &Checker, unmet: &Unmet, last_lines: &str) -> String {
-    let Unmet { job, run, .. } = unmet;
-    let mut report = build_and_save_report(job, run);
-    report.add_prints(&last_prints(unmet));
-    let mut footer = String::new();
-    footer.extend(report.file.iter().map(|file| format!("report: {}\n", file.display())));
-    footer.extend(report.timeline_command.iter().map(|command| format!("timeline: {command}\n")));
-    footer += &format!("{}\n", replay_line(job, run));
-    footer.extend(skip_line(checker, unmet));
-    footer.extend(unmet.broken_rule().map(|(place, _)| format!("read:   {}\n", section(place))));
-    footer += last_lines;
-    let heading = heading(unmet);
-    let explanation = report.explanation(rows_left(&[&heading, &footer]));
-    heading + &explanation + &footer
-}
-
-/// Says how to go on without the failed check. Returns `None` if the code has panicked, hung or
-/// died, because that is a bug in any design, and later tests would meet it again.
-fn skip_line(checker: &Checker, unmet: &Unmet) -> Option<String> {
-    use FailureKind::{Deadlock, Died, Hang, Panic};
-    let Unmet { place, requirement, job, run } = unmet;
-    let kind = run.record.failure.as_ref().map(|failure| failure.kind);
-    if matches!(kind, Some(Panic | Hang | Deadlock | Died)) {
-        return None;
-    }
-    let name = match requirement.subject {
-        Subject::Rule(rule) if unmet.broken_rule() == Some((*place, rule)) => rule.id,
-        Subject::Rule(_) => job.case.name,
-        Subject::Official | Subject::Extra => &requirement.id,
-    };
-    // Without saved results, the earlier choices have to be repeated.
-    let earlier = checker.skipped.iter().filter(|_| checker.saved.is_none());
-    let names: Vec<String> = earlier.cloned().chain([name.replace(' ', "-")]).collect();
-    let command = make_next(checker, place.step);
-    Some(format!("to skip it for now: {command} ARGS=--skip={}\n", names.join(",")))
-}
-
-/// Describes a failed check with only the test's message.
-pub(super) fn failed_check_in_brief(unmet: &Unmet) -> String {
-    let lines = unmet.run.record.failure.iter().flat_map(|failure| failure.message.lines());
-    let mut text = heading(unmet);
-    text.extend(lines.take(MESSAGE_LINES_MAX).map(|line| wrapped(&shortened_line(line))));
-    let timeline = timeline_command(&unmet.job, &unmet.run);
-    text.extend(timeline.map(|command| format!("timeline: {command}\n")));
-    text + &replay_line(&unmet.job, &unmet.run) + "\n"
-}
-
-/// Names the rule that a run has proved broken. Without such a rule, says what has happened.
-fn heading(unmet: &Unmet) -> String {
-    let test = unmet.job.case.name;
-    let Some((place, Rule { id, purpose, statement, .. })) = unmet.broken_rule() else {
-        return match unmet.run.record.failure.as_ref().map(|failure| failure.kind) {
-            Some(FailureKind::Panic) => format!("The code panics in the test `{test}`:\n"),
-            Some(FailureKind::Hang | FailureKind::Deadlock) => {
-                format!("The code hangs in the test `{test}`:\n")
-            }
-            Some(FailureKind::Died) => format!("The process dies in the test `{test}`:\n"),
-            _ => format!("The test `{test}` fails:\n"),
-        };
-    };
-    let verdict = match purpose {
-        Purpose::Safety => format!("The rule `{id}` is broken. Safety depends on it"),
-        Purpose::Progress => format!("The rule `{id}` is broken. Progress depends on it"),
-        Purpose::CourseTests => format!("The rule `{id}` is broken. The course demands it"),
-        Purpose::NextLabTests => {
-            let lab = next_lab(place);
-            format!("The rule `{id}` is broken. Only the official tests of {lab} demand it")
-        }
-        Purpose::Advice => format!("The advice `{id}` is not followed. You may go on without it"),
-    };
-    format!("{verdict}:\n{}The test `{test}` shows:\n", wrapped(statement))
-}
-
-/// Names the lab that follows the milestone's lab in its edition, as in `Lab 3`.
-fn next_lab(place: Place) -> String {
-    let lab = place.step.lab();
-    let next = lab.edition.labs().skip_while(|other| *other != lab).nth(1);
-    format!("Lab {}", next.expect("the last lab has no rule for the next one").label())
 }
 
 /// Lists the rules of some milestones that were not checked, and the tolerated failures.
@@ -369,7 +356,7 @@ fn unchecked_rules(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> Strin
 fn tolerated_failures(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
     let mut text = String::new();
     for unmet in &checker.tolerated {
-        let story = failed_check_in_brief(unmet);
+        let story = failed_check::in_brief(unmet);
         match unmet.broken_rule() {
             Some(_) if is_shown(unmet.place) => text += &format!("\n{story}"),
             Some(_) => {}
@@ -388,10 +375,19 @@ fn check_command(Place { step, milestone, .. }: Place) -> String {
     if milestone.rules.is_empty() {
         return format!("make test-{}{variables}", step.name);
     }
-    format!("make next LAB={} ARGS=--milestone={}{variables}", step.lab().name, milestone.section)
+    let (lab, name) = (step.lab().name, format!("{}/{}", step.name, milestone.section));
+    format!("make next LAB={lab} ARGS=--milestone={name}{variables}")
 }
 
-fn section(place: Place) -> String {
+/// Returns the command that goes on without the check that has this name.
+pub(super) fn skip_command(checker: &Checker, place: Place, name: &str) -> String {
+    // Without saved results, the earlier choices have to be repeated.
+    let earlier = checker.skipped.iter().filter(|_| checker.saved.is_none());
+    let names: Vec<String> = earlier.cloned().chain([name.replace(' ', "-")]).collect();
+    format!("{} ARGS=--skip={}", make_next(checker, place.step), names.join(","))
+}
+
+pub(super) fn section(place: Place) -> String {
     format!("{}#{}", place.step.page, place.milestone.section)
 }
 
@@ -448,6 +444,6 @@ fn earlier_step(checker: &Checker, step: &'static Step, is_deferred: bool) -> St
 }
 
 /// Wraps a paragraph into indented lines.
-fn wrapped(paragraph: &str) -> String {
+pub(super) fn wrapped(paragraph: &str) -> String {
     wrap(paragraph, "    ", "    ", TERMINAL_COLUMNS)
 }

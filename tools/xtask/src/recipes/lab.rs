@@ -41,6 +41,15 @@ fn suites_for_test_and_extra_programs(
     [&suite_programs(labs::needed_for_pattern(Path::new("."), &test).into_iter()), more].concat()
 }
 
+/// Prepares the build for a command that runs the test in the variable `TEST` only a few times.
+fn build_for_one_run(request: &MakeInvocation) -> Result<BuildConfiguration> {
+    let mut build = BuildConfiguration::new(request)?;
+    if let [lab] = labs::needed_for_pattern(Path::new("."), &request.variable_text("TEST"))[..] {
+        build.prefer_quick_edits(lab);
+    }
+    Ok(build)
+}
+
 /// Returns the test patterns in the variable `TEST`, or `default` if it is unset. Each pattern in
 /// `TEST` gets the prefix `part/`, because otherwise it could match similarly named tests of other
 /// labs, whose suites are not built.
@@ -122,6 +131,8 @@ fn build_without_broken_labs(
     let mut build = BuildConfiguration::new(request)?;
     if request.target.starts_with("soak-") {
         build.optimise_labs(needed());
+    } else if let [lab] = labs_selected_by(part).collect::<Vec<_>>()[..] {
+        build.prefer_quick_edits(lab);
     }
     let is_course = matches!(WorkspaceKind::current(), WorkspaceKind::Course(_));
     if !is_course || !names.contains(&MY_TESTS_SUITE) {
@@ -329,7 +340,7 @@ pub(crate) fn play(request: &MakeInvocation) -> Result {
             playable.map(|lab| lab.title).collect::<Vec<_>>().join(", ")
         )));
     }
-    let mut lab = BuildConfiguration::new(request)?
+    let mut lab = build_for_one_run(request)?
         .build_programs_for_run(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
         .lab_command("play");
     lab.args(request.variables_as_options(&["SEED", "SCHEDULE"]))
@@ -404,8 +415,7 @@ pub(crate) fn explain_server_behaviour(request: &MakeInvocation) -> Result {
             request.variables_as_options(&["TEST", "SEED"]),
         )
     };
-    let mut lab =
-        BuildConfiguration::new(request)?.build_programs_for_run(&names)?.lab_command("why");
+    let mut lab = build_for_one_run(request)?.build_programs_for_run(&names)?.lab_command("why");
     lab.args(request.variables_as_options(&["SERVER", "AT", "NOT", "INDEX"]))
         .args(&request.args)
         .args(run)

@@ -8,7 +8,7 @@ use std::{
 
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
-    OFFICIAL_TESTS_PREFIX,
+    DRIVER_FOR_UNIT_TESTS_VARIABLE, OFFICIAL_TESTS_PREFIX,
     cargo::Metadata,
     exit,
     targets::{self, REAL_PROGRAMS_FOLDER, STAFF_TOOLS_FOLDER},
@@ -64,21 +64,21 @@ fn test_command_for_other_packages(build: &BuildConfiguration) -> Command {
     cargo
 }
 
-/// Implements `make test`: runs the cargo tests of the labs and their libraries, and then the
-/// official and quick extra tests. These need no optional tool and no network except crates.io.
+/// Implements `make test`: runs the official and quick extra tests, and then the cargo tests of the
+/// labs and their libraries. These need no optional tool and no network except crates.io.
 pub(crate) fn test(request: &MakeInvocation) -> Result {
     let build = BuildConfiguration::without_replacements(request)?;
+    if env::var_os(DRIVER_FOR_UNIT_TESTS_VARIABLE).is_some() {
+        return run_unit_tests_of_labs(&build, request);
+    }
     let mut request = request.clone();
     if !request.args.iter().any(|arg| is_output_option(&arg.to_string_lossy())) {
         request.args.push("--format=summary".into());
     }
     print_to_stderr("[1/3] Building the labs and their tests");
     let mut lab_tests = all_labs_command(&build, &request)?;
-    print_to_stderr("[2/3] Building and running the unit tests of the labs and their libraries");
-    if !xtask::is_dry_run() {
-        run_unit_tests_of_labs(&build)?;
-    }
-    print_to_stderr("[3/3] Running the tests of the labs");
+    lab_tests.envs(env::current_exe().map(|driver| (DRIVER_FOR_UNIT_TESTS_VARIABLE, driver)));
+    print_to_stderr("[2/3] Running the tests of the labs");
     lab_tests.replace_process()
 }
 
@@ -88,11 +88,18 @@ fn is_output_option(option: &str) -> bool {
 }
 
 /// Runs the cargo tests of the labs and their libraries, and prints their output only if one fails.
-fn run_unit_tests_of_labs(build: &BuildConfiguration) -> Result {
-    let mut cargo = test_command_for_labs(build);
-    cargo.args(["--tests", "--quiet"]).args(SKIP_OFFICIAL_TESTS);
+/// `lab test` calls this twice: with `--no-run` beside its own runs, and again when those have passed.
+fn run_unit_tests_of_labs(build: &BuildConfiguration, request: &MakeInvocation) -> Result {
+    print_to_stderr("[3/3] Running the unit tests of the labs and their libraries");
+    // In the usual folder, cargo might replace Lab 1's programs while its tests are starting them.
+    let mut cargo =
+        test_command_for_labs(&build.in_target_dir(build.target_dir.join("unit-tests")));
+    cargo.args(["--tests", "--quiet"]).args(&request.args).args(SKIP_OFFICIAL_TESTS);
+    cargo.env_remove(DRIVER_FOR_UNIT_TESTS_VARIABLE);
     let output = cargo.output().map_err(|error| start_failure(&cargo, &error))?;
-    if !output.status.success() {
+    if output.status.success() {
+        print_to_stderr("They pass.");
+    } else {
         print(String::from_utf8_lossy(&output.stdout));
         print_to_stderr(String::from_utf8_lossy(&output.stderr));
     }

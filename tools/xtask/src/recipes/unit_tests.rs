@@ -1,4 +1,4 @@
-//! Runs the unit tests that a guided lab comes with, once its official tests pass.
+//! Runs the unit tests of a guided lab whose milestones have none, once its official tests pass.
 
 use std::{
     io::{self, BufRead, BufReader},

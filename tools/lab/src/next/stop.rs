@@ -1,0 +1,100 @@
+//! Tells a new task from a failed attempt.
+
+use progress::Outcome;
+use run_protocol::{Clock, FailureKind, course::Step};
+use runner::failure::is_todo_panic;
+
+use super::{
+    check::{Checker, Unmet},
+    requirements::Place,
+    unit_tests::UnitFailure,
+};
+use crate::running::saved_results::SavedResults;
+
+/// The milestone at which a walk has stopped.
+pub(super) struct Stop {
+    pub(super) place: Place,
+    pub(super) cause: Cause,
+    pub(super) outcome: Outcome,
+    /// Whether the learner has not changed the code since the milestone first came up.
+    pub(super) is_new: bool,
+    /// The earlier steps whose official tests have not run with the present code.
+    pub(super) deferred: Vec<&'static Step>,
+}
+
+/// The check that keeps a milestone from being reached.
+pub(super) enum Cause {
+    Run(Box<Unmet>),
+    UnitTest(UnitFailure),
+}
+
+impl Stop {
+    /// Judges a failed check. `had_passed` says whether the milestone is the last of its step, whose
+    /// official tests had passed before this check.
+    pub(super) fn new(checker: &Checker, place: Place, cause: Cause, had_passed: bool) -> Self {
+        let (last, code) =
+            (checker.last_attempt(place), checker.saved.as_ref().and_then(SavedResults::code));
+        let (was_reached, is_new) = match last.map(|last| last.outcome) {
+            Some(Outcome::Reached | Outcome::Broken) => (true, false),
+            // Without rules, `make test-PART` alone reaches a milestone.
+            _ if had_passed && place.milestone.rules.is_empty() => (true, false),
+            Some(Outcome::NotBegun) => (false, last.map(|last| last.code) == code),
+            Some(Outcome::Failed) => (false, false),
+            None => (false, true),
+        };
+        let is_task = match &cause {
+            Cause::UnitTest(failure) => {
+                let is_about_new_function = place.is_new_function(&failure.test.functions[0]);
+                failure.unwritten.is_some()
+                    || (is_new && !is_about_new_function && !place.is_written())
+            }
+            Cause::Run(unmet) => !was_reached && is_task(unmet, is_new),
+        };
+        let outcome = match (is_task, was_reached) {
+            (true, _) => Outcome::NotBegun,
+            (false, true) => Outcome::Broken,
+            (false, false) => Outcome::Failed,
+        };
+        Self { place, cause, outcome, is_new, deferred: Vec::new() }
+    }
+
+    /// Saves the attempt. A new milestone stays new until the code changes, so that the same code
+    /// gets the same screen.
+    pub(super) fn save(&self, checker: &Checker) {
+        let outcome = if self.is_new { Outcome::NotBegun } else { self.outcome };
+        let Place { step, milestone, .. } = self.place;
+        checker.saved.iter().for_each(|saved| saved.save_attempt(step, milestone, outcome));
+    }
+}
+
+/// Returns whether a failed run shows no more than that its milestone has not been begun.
+fn is_task(unmet: &Unmet, is_new: bool) -> bool {
+    let Some(failure) = &unmet.run.record.failure else { return false };
+    // Code that only lacks the milestone's work gives wrong results, or none in time. In a guided
+    // lab it may also panic, because our design relies on the missing work.
+    let is_expected = match failure.kind {
+        FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit => true,
+        _ => unmet.place.is_guided(),
+    };
+    is_todo_panic(failure)
+        || (is_new && is_expected && may_lack_code(unmet) && !unmet.place.is_written())
+}
+
+/// Returns whether the run can have failed only because the code of its milestone is missing.
+/// Missing code neither stops the virtual clock nor ends the process.
+pub(super) fn may_lack_code(unmet: &Unmet) -> bool {
+    let record = &unmet.run.record;
+    let is_possible = match record.failure.as_ref().map(|failure| failure.kind) {
+        Some(FailureKind::Died) => false,
+        Some(FailureKind::Hang) => record.clock == Clock::Real,
+        _ => true,
+    };
+    is_possible && !is_in_earlier_work(unmet)
+}
+
+/// Returns whether the run has broken a rule of an earlier milestone, or has failed after all rules
+/// of its step held.
+pub(super) fn is_in_earlier_work(unmet: &Unmet) -> bool {
+    (!unmet.requirement.subject.is_rule() && unmet.place.index > 0)
+        || unmet.broken_rule().is_some_and(|(place, _)| place.order() < unmet.place.order())
+}

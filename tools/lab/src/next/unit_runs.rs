@@ -1,0 +1,158 @@
+//! Builds and runs the unit tests of a guided lab, and reads what they print.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+    process::Stdio,
+    time::Duration,
+};
+
+use run_protocol::course::Lab;
+use runner::{build::build_tests_of_lab, family};
+use tokio::{io::AsyncReadExt, process::Command, time::timeout};
+
+/// How long the unit tests of one milestone may take. They need a few milliseconds.
+const TIME_MAX: Duration = Duration::from_secs(2);
+/// Limits the tests to 1 GiB, in case the code allocates without end. macOS ignores this limit.
+const WITH_MEMORY_LIMIT: &str = "ulimit -d 1048576 2>/dev/null; exec \"$0\" \"$@\"";
+/// The start of the line in which a test prints the input that it is about to use.
+const INPUT_PREFIX: &str = "input: ";
+
+/// The compiled unit tests of a lab.
+pub(super) struct UnitTestProgram {
+    executable: PathBuf,
+    /// The lab's folder, in which cargo would start the tests too.
+    folder: PathBuf,
+    /// The names of all tests, with their modules.
+    paths: Vec<String>,
+}
+
+/// Why the unit tests say nothing about the code.
+pub(super) enum NoResult {
+    DoNotCompile,
+    /// The process has ended during the test with this name, which may be empty.
+    Crashed(String),
+    /// The test with this name, which may be empty, has not ended in time.
+    Hangs(String),
+}
+
+/// The panic with which a unit test has failed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Panic {
+    /// The input that the test has printed last.
+    pub(super) input: String,
+    /// The other lines that were printed after that input.
+    pub(super) prints: Vec<String>,
+    pub(super) file: String,
+    pub(super) line: u32,
+    pub(super) message: String,
+}
+
+impl UnitTestProgram {
+    /// Builds the tests of `lab` that cargo's option `target` selects.
+    pub(super) async fn build(
+        root: &Path,
+        lab: &Lab,
+        target: &str,
+    ) -> io::Result<Result<Self, NoResult>> {
+        let Some(executable) = build_tests_of_lab(root, lab, target).await? else {
+            return Ok(Err(NoResult::DoNotCompile));
+        };
+        let listing = Command::new(&executable).arg("--list").output().await?.stdout;
+        let listing = String::from_utf8_lossy(&listing);
+        let paths = listing.lines().filter_map(|line| line.strip_suffix(": test"));
+        let paths = paths.map(str::to_owned).collect();
+        Ok(Ok(Self { executable, folder: root.join(lab.solution_folder), paths }))
+    }
+
+    /// Runs the tests with these names, and returns those that fail.
+    pub(super) async fn run(
+        &self,
+        names: &[&str],
+    ) -> io::Result<Result<Vec<(String, Panic)>, NoResult>> {
+        let paths: Vec<_> = self.paths.iter().filter(|it| names.contains(&name_of(it))).collect();
+        if paths.is_empty() {
+            return Ok(Ok(Vec::new()));
+        }
+        let mut command = Command::new("sh");
+        command.args(["-c", WITH_MEMORY_LIMIT]).arg(&self.executable);
+        command.args(["--test-threads=1", "--color=never", "--exact"]).args(paths);
+        command.env("RUST_BACKTRACE", "0").env_remove("RUST_TEST_NOCAPTURE");
+        command.current_dir(&self.folder);
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+        // Dropping the group kills the process.
+        let (mut child, _group) = family::start(&mut command)?;
+        let (mut output, mut printed) = (child.stdout.take().expect("it is piped"), Vec::new());
+        let ending = timeout(TIME_MAX, output.read_to_end(&mut printed)).await;
+        let printed = String::from_utf8_lossy(&printed);
+        Ok(match ending {
+            Err(_) => Err(NoResult::Hangs(last_started_test(&printed))),
+            Ok(_) if printed.contains("\ntest result: ") => Ok(failures(&printed)),
+            Ok(_) => Err(NoResult::Crashed(last_started_test(&printed))),
+        })
+    }
+}
+
+/// Returns a test's name without its modules.
+fn name_of(path: &str) -> &str {
+    path.rsplit("::").next().unwrap_or(path)
+}
+
+fn last_started_test(printed: &str) -> String {
+    let mut started = printed.lines().filter_map(|it| it.strip_prefix("test ")?.split_once(" ..."));
+    started.next_back().map(|(path, _)| name_of(path).to_owned()).unwrap_or_default()
+}
+
+/// Returns the name and the panic of each failed test in the output of a test program.
+fn failures(printed: &str) -> Vec<(String, Panic)> {
+    let (reports, _summary) = printed.rsplit_once("\nfailures:\n").unwrap_or_default();
+    let reports = reports.split("\n---- ").filter_map(|it| it.split_once(" stdout ----\n"));
+    reports.map(|(path, report)| (name_of(path).to_owned(), first_panic(report))).collect()
+}
+
+/// Parses the output of one failed test. A later panic, for example of the test after one of its
+/// tasks has panicked, is only a consequence of the first.
+fn first_panic(report: &str) -> Panic {
+    let location_in = |line: &str| {
+        let (_, location) = line.strip_prefix("thread '")?.split_once(" panicked at ")?;
+        let mut fields = location.rsplitn(4, ':').skip(2);
+        Some((fields.next()?.parse().ok()?, fields.next()?.to_owned()))
+    };
+    let (mut panic, mut lines) = (Panic::default(), report.lines());
+    for line in lines.by_ref() {
+        if let Some(location) = location_in(line) {
+            (panic.line, panic.file) = location;
+            break;
+        } else if let Some(input) = line.strip_prefix(INPUT_PREFIX) {
+            panic = Panic { input: input.to_owned(), ..Panic::default() };
+        } else if !line.is_empty() {
+            panic.prints.push(line.to_owned());
+        }
+    }
+    let message = lines.take_while(|line| !line.is_empty() && !line.starts_with("note: run with"));
+    Panic { message: message.collect::<Vec<_>>().join("\n"), ..panic }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_has_its_last_input_and_its_first_panic() {
+        let printed = "\nrunning 2 tests\ntest a::one ... FAILED\ntest two ... ok\n\nfailures:\n\n\
+            ---- a::one stdout ----\ninput: 1\nold\ninput: 2\nnew\n\n\
+            thread 'a::one' (7) panicked at raft/src/log.rs:12:5:\ntoo\nlarge\n\
+            note: run with `RUST_BACKTRACE=1`\n\n\
+            thread 'a::one' (7) panicked at raft/tests/a.rs:3:1:\nlater\n\n\n\
+            failures:\n    a::one\n\ntest result: FAILED. 1 passed; 1 failed\n";
+        let expected = Panic {
+            input: "2".into(),
+            prints: vec!["new".into()],
+            file: "raft/src/log.rs".into(),
+            line: 12,
+            message: "too\nlarge".into(),
+        };
+        assert_eq!(failures(printed), [("one".to_owned(), expected)]);
+        assert_eq!(last_started_test(printed), "two");
+    }
+}

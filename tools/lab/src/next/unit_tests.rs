@@ -1,0 +1,146 @@
+//! Checks the unit tests of a guided lab's milestones, and chooses the failure to show.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
+
+use milestones::UnitTest;
+use run_protocol::{course::Lab, shell::variables_for_make_command};
+use runner::workspace::{self, Unwritten};
+
+use super::{
+    requirements::Place,
+    status_line::StatusLine,
+    unit_runs::{NoResult, Panic, UnitTestProgram},
+};
+use crate::explaining::source_functions::function_at;
+
+/// The name with which the learner skips all unit tests of a lab.
+pub(super) const UNIT_TESTS_ID: &str = "unit-tests";
+
+/// The unit tests that the milestones of one lab require.
+pub(super) struct UnitTests {
+    root: PathBuf,
+    lab: &'static Lab,
+    /// The tests that have not run yet, each with its file.
+    waiting: Vec<(PathBuf, UnitTest)>,
+    /// The option with which cargo selects the tests, such as `--lib`.
+    target: String,
+    /// `None` until a test is needed. After an error, no further test runs.
+    program: Option<Result<UnitTestProgram, NoResult>>,
+    failures: Vec<UnitFailure>,
+}
+
+/// A unit test that has failed.
+#[derive(Clone)]
+pub(super) struct UnitFailure {
+    pub(super) place: Place,
+    pub(super) file: PathBuf,
+    pub(super) test: UnitTest,
+    pub(super) panic: Panic,
+    /// A function that the test needs, and that the learner has not written yet.
+    pub(super) unwritten: Option<Unwritten>,
+}
+
+impl UnitFailure {
+    /// Returns whether the panic comes from the tests' own code, and not from code that they call.
+    pub(super) fn is_assertion_of_test(&self) -> bool {
+        let Ok(in_lab) =
+            Path::new(&self.panic.file).strip_prefix(self.place.step.lab().solution_folder)
+        else {
+            return false;
+        };
+        in_lab.with_extension("").iter().any(|part| part == "tests")
+    }
+}
+
+impl UnitTests {
+    /// Returns the tests of `lab`, or `None` if it has none or is replaced by another folder.
+    pub(super) fn find(lab: &'static Lab) -> Option<Self> {
+        let variable = format!(" {}=", lab.solution.to_uppercase());
+        let root = workspace::find_root()?;
+        let waiting = workspace::unit_tests_of_milestones(&root, lab);
+        let mut folders = waiting.first()?.0.strip_prefix(lab.solution_folder).ok()?.iter();
+        let target = match (folders.next()?, folders.next()?.to_str()?) {
+            (folder, name) if folder == "tests" => {
+                format!("--test={}", name.trim_end_matches(".rs"))
+            }
+            _ => "--lib".to_owned(),
+        };
+        let tests = Self { root, lab, waiting, target, program: None, failures: Vec::new() };
+        (!variables_for_make_command().contains(&variable)).then_some(tests)
+    }
+
+    /// Returns the command with which the learner can run the tests.
+    pub(super) fn command(&self) -> String {
+        format!("cargo test -p {} {}", self.lab.solution, self.target)
+    }
+
+    /// Returns why the tests have stopped deciding anything, if they have.
+    pub(super) fn problem(&self) -> Option<&NoResult> {
+        self.program.as_ref()?.as_ref().err()
+    }
+
+    /// Runs the tests of these milestones, up to the first with a function that is not written.
+    /// Returns the failed test that needs the fewest of the learner's functions. A test that needs
+    /// an unwritten one is returned only if the written ones have no fault.
+    pub(super) async fn best_failure(
+        &mut self,
+        places: &[Place],
+    ) -> io::Result<Option<UnitFailure>> {
+        let mut failures = Vec::new();
+        for &place in places {
+            self.run(place).await?;
+            let own = || self.failures.iter().filter(|it| it.place == place);
+            if own().all(|it| it.unwritten.is_none()) {
+                failures.extend(own().cloned());
+                continue;
+            }
+            // The learner has the rest of the task to do, so earlier functions may lack its rules.
+            let is_new = |it: &UnitFailure| place.is_new_function(&it.test.functions[0]);
+            failures.extend(own().filter(|it| it.unwritten.is_some() || is_new(it)).cloned());
+            break;
+        }
+        Ok(failures.into_iter().min_by_key(|it| (it.unwritten.is_some(), it.test.functions.len())))
+    }
+
+    /// Runs the tests of a milestone, unless they have run before.
+    async fn run(&mut self, place: Place) -> io::Result<()> {
+        let is_own = |(_, test): &mut (_, UnitTest)| {
+            (test.step, test.milestone) == (place.step, place.milestone)
+        };
+        let tests: Vec<_> = self.waiting.extract_if(.., is_own).collect();
+        if self.program.is_none() && !tests.is_empty() {
+            let status = StatusLine::new();
+            status.show("building the unit tests");
+            self.program = Some(UnitTestProgram::build(&self.root, self.lab, &self.target).await?);
+        }
+        let Some(Ok(program)) = &self.program else { return Ok(()) };
+        let names: Vec<_> = tests.iter().map(|(_, test)| test.name.as_str()).collect();
+        let failed = match program.run(&names).await? {
+            Ok(failed) => failed,
+            Err(problem) => {
+                self.program = Some(Err(problem));
+                return Ok(());
+            }
+        };
+        for (file, test) in tests {
+            let Some((_, panic)) = failed.iter().find(|(name, _)| *name == test.name) else {
+                continue;
+            };
+            let unwritten = place.first_unwritten(&test.functions).or_else(|| reached_todo(panic));
+            self.failures.push(UnitFailure { place, file, test, panic: panic.clone(), unwritten });
+        }
+        Ok(())
+    }
+}
+
+/// Returns the function whose `todo!` has caused the panic, if one has.
+fn reached_todo(Panic { file, line, message, .. }: &Panic) -> Option<Unwritten> {
+    if !message.starts_with("not yet implemented") {
+        return None;
+    }
+    let function = function_at(&workspace::read_source(file), *line)?.to_owned();
+    Some(Unwritten { function, file: file.clone(), line: *line as usize, is_todo: true })
+}
