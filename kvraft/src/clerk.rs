@@ -57,7 +57,8 @@ impl<S: StateMachine> Clerk<S> {
     // lab: 3A
     /// Sends a command to the servers until one of them returns its output. Every attempt must
     /// carry the same request, from [`Identity::request`], so that the command is executed exactly
-    /// once. [`Group::ask_all`] makes one round of attempts.
+    /// once. [`Group::ask_all`] makes one round of attempts. Pause for [`ROUND_PAUSE`] between
+    /// the rounds.
     async fn send_until_answered(&mut self, command: S::Command) -> S::Output {
         let request = self.identity.request(command);
         loop {
@@ -169,3 +170,6 @@ impl<E: Clone> Group<E> {
         None
     }
 }
+
+#[cfg(test)]
+mod tests;

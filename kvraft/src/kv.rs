@@ -59,7 +59,7 @@ impl StateMachine for Kv {
     type Output = String;
 
     // lab: 3A
-    /// Executes a Get, Put or Append on the map.
+    /// Executes a Get, Put or Append on the map, as [`Command`] describes.
     fn apply(&mut self, command: Command) -> String {
         match command {
             Command::Get { key } => return self.values.get(&key).cloned().unwrap_or_default(),
@@ -117,35 +117,4 @@ impl Clerk<Kv> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn get(kv: &mut Kv, key: &str) -> String {
-        kv.apply(Command::Get { key: key.into() })
-    }
-
-    #[test]
-    fn get_put_and_append_work() {
-        let mut kv = Kv::default();
-        assert_eq!(get(&mut kv, "a"), "");
-        kv.apply(Command::Append { key: "a".into(), value: "1".into() });
-        kv.apply(Command::Append { key: "a".into(), value: "2".into() });
-        assert_eq!(get(&mut kv, "a"), "12");
-        kv.apply(Command::Put { key: "a".into(), value: "3".into() });
-        assert_eq!(get(&mut kv, "a"), "3");
-        assert_eq!(get(&mut kv, "b"), "");
-    }
-
-    #[test]
-    fn restoring_a_snapshot_replaces_the_whole_map() {
-        let mut kv = Kv::default();
-        kv.apply(Command::Put { key: "a".into(), value: "1".into() });
-        kv.apply(Command::Put { key: "b".into(), value: String::new() });
-        let mut snapshot = Vec::new();
-        kv.snapshot(&mut snapshot);
-        let mut other = Kv::default();
-        other.apply(Command::Put { key: "gone".into(), value: "x".into() });
-        other.restore(&mut Decoder::new(&snapshot)).expect("its own snapshot");
-        assert_eq!(other, kv);
-    }
-}
+mod tests;

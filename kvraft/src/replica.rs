@@ -100,3 +100,6 @@ impl<S: StateMachine> Replica<S> {
         snapshot
     }
 }
+
+#[cfg(test)]
+mod tests;

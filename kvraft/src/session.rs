@@ -80,7 +80,7 @@ impl<T> Default for Sessions<T> {
 impl<T: Clone> Sessions<T> {
     // lab: 3A
     /// Looks up a request in the session table, to find out whether it is new, has already been
-    /// executed, or is outdated (§8 of the paper).
+    /// executed, or is outdated (§8 of the paper). A read whose reply was not stored counts as new.
     pub fn seen(&self, client: ClientId, serial: Serial) -> Seen<T> {
         match self.last.get(&client) {
             Some((last, _)) if serial < *last => Seen::Outdated,
@@ -189,7 +189,10 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
 }
 
 #[cfg(test)]
-mod tests {
+mod tests;
+
+#[cfg(test)]
+mod design_tests {
     use super::*;
     use crate::kv::{Command, Kv};
 
@@ -207,21 +210,6 @@ mod tests {
 
     fn read_stored_value(kv: &mut ExactlyOnce<Kv>) -> String {
         kv.apply(get(99, u64::MAX)).expect("the highest serial number is never outdated")
-    }
-
-    #[test]
-    fn a_duplicate_is_answered_but_not_executed() {
-        let mut kv = ExactlyOnce::new(Kv::default());
-        assert_eq!(kv.apply(append_request(1, 1, "a")), kv.apply(append_request(1, 1, "a")));
-        assert_eq!(read_stored_value(&mut kv), "a");
-    }
-
-    #[test]
-    fn clients_do_not_share_serial_numbers() {
-        let mut kv = ExactlyOnce::new(Kv::default());
-        kv.apply(append_request(1, 1, "a"));
-        kv.apply(append_request(2, 1, "b"));
-        assert_eq!(read_stored_value(&mut kv), "ab");
     }
 
     #[test]
@@ -244,20 +232,6 @@ mod tests {
         assert_eq!(kv.apply(get(1, 2)), None);
         assert!(kv.apply(append_request(1, 3, "c")).is_some());
         assert_eq!(read_stored_value(&mut kv), "abc");
-    }
-
-    #[test]
-    fn the_session_table_survives_a_snapshot() {
-        let mut kv = ExactlyOnce::new(Kv::default());
-        kv.apply(append_request(1, 1, "a"));
-        let mut snapshot = Vec::new();
-        kv.snapshot(&mut snapshot);
-        let mut restored = ExactlyOnce::new(Kv::default());
-        let mut decoder = Decoder::new(&snapshot);
-        restored.restore(&mut decoder).expect("its own snapshot");
-        decoder.finish().expect("nothing is left over");
-        restored.apply(append_request(1, 1, "a"));
-        assert_eq!(read_stored_value(&mut restored), "a");
     }
 
     #[test]

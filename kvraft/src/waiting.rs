@@ -130,7 +130,10 @@ impl<T> WaitingCallers<T> {
 }
 
 #[cfg(test)]
-mod tests {
+mod tests;
+
+#[cfg(test)]
+mod given_code_tests {
     use super::*;
 
     type Receiver = oneshot::Receiver<CommandResult<&'static str>>;
@@ -151,61 +154,6 @@ mod tests {
     /// Returns the answer that each caller has received, or `None` if it is still waiting.
     fn received_answers(receivers: &mut [Receiver; 3]) -> [Option<CommandResult<&'static str>>; 3] {
         receivers.each_mut().map(|receiver| receiver.try_recv().ok())
-    }
-
-    #[test]
-    fn a_caller_gets_the_output_when_its_entry_is_applied() {
-        let (mut waiting, mut receivers) = table_with_three_callers();
-        waiting.answer_caller_at(4, &fake_log_entry("40"), "four");
-        assert_eq!(received_answers(&mut receivers), [Some(Ok("four")), None, None]);
-    }
-
-    #[test]
-    fn a_caller_gets_an_error_if_another_entry_is_applied_at_its_index() {
-        let (mut waiting, mut receivers) = table_with_three_callers();
-        waiting.answer_caller_at(4, &fake_log_entry("41"), "not four");
-        assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
-    }
-
-    #[test]
-    fn applying_an_entry_that_has_no_caller_answers_nobody() {
-        let (mut waiting, mut receivers) = table_with_three_callers();
-        waiting.answer_caller_at(3, &fake_log_entry("30"), "three");
-        assert_eq!(received_answers(&mut receivers), [None, None, None]);
-    }
-
-    #[test]
-    fn a_caller_gets_an_error_if_a_snapshot_covers_its_index() {
-        let (mut waiting, mut receivers) = table_with_three_callers();
-        waiting.fail_callers_up_to(5);
-        assert_eq!(
-            received_answers(&mut receivers),
-            [Some(Err(NotLeader)), Some(Err(NotLeader)), None]
-        );
-    }
-
-    #[test]
-    fn a_new_term_gives_an_error_only_to_callers_from_older_terms() {
-        let (mut waiting, mut receivers) = table_with_three_callers();
-        waiting.fail_callers_of_lost_leadership(3, true);
-        assert_eq!(
-            received_answers(&mut receivers),
-            [Some(Err(NotLeader)), Some(Err(NotLeader)), None]
-        );
-    }
-
-    #[test]
-    fn stepping_down_also_gives_an_error_to_callers_from_the_current_term() {
-        let (mut waiting, mut receivers) = table_with_three_callers();
-        waiting.fail_callers_of_lost_leadership(3, false);
-        assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)); 3]);
-    }
-
-    #[test]
-    fn a_leadership_change_in_an_earlier_term_affects_no_caller() {
-        let (mut waiting, mut receivers) = table_with_three_callers();
-        waiting.fail_callers_of_lost_leadership(1, false);
-        assert_eq!(received_answers(&mut receivers), [None, None, None]);
     }
 
     #[test]

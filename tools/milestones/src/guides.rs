@@ -404,7 +404,7 @@ if let Some(caller) = self.waiters.pop_front() {
             function("clerk.rs", "ask_leader")
                 .until_then("ask(self.servers[self.leader].clone()).await.ok().flatten()"),
         ],
-        revises: &[],
+        revises: &[function("rsm.rs", "apply_entry")],
         given: &["WaitingCaller::answer", "Group::timer", "AttemptTimer::wait_for"],
     },
     Guide {
