@@ -80,7 +80,8 @@ impl<T> Default for Sessions<T> {
 impl<T: Clone> Sessions<T> {
     // lab: 3A
     /// Looks up a request in the session table, to find out whether it is new, has already been
-    /// executed, or is outdated (§8 of the paper). A read whose reply was not stored counts as new.
+    /// executed, or is outdated (§8 of the paper). A read whose reply was not stored counts as
+    /// new.
     pub fn seen(&self, client: ClientId, serial: Serial) -> Seen<T> {
         match self.last.get(&client) {
             Some((last, _)) if serial < *last => Seen::Outdated,

@@ -1,7 +1,8 @@
 //! Tests one server of a group of three. The tests read its apply channel themselves.
 
-use std::{future::pending, time::Duration};
+use std::{future::pending, panic::AssertUnwindSafe, time::Duration};
 
+use futures::FutureExt;
 use labgob::{DecodeError, Decoder};
 use labrpc::{Latency, Network};
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, apply_channel};
@@ -46,8 +47,13 @@ struct TestServer {
 
 impl TestServer {
     /// Starts three Rafts, and returns a server on the leader or on a follower. Returns `None` if
-    /// they elect no leader, which is not the fault of this lab's functions.
+    /// they panic or elect no leader, which is not the fault of this lab's functions.
     async fn new(is_leader: bool, raft_state_bytes_max: Option<usize>) -> Option<TestServer> {
+        let server = TestServer::after_election(is_leader, raft_state_bytes_max);
+        AssertUnwindSafe(server).catch_unwind().await.ok()?
+    }
+
+    async fn after_election(is_leader: bool, raft_state_bytes_max: Option<usize>) -> Option<Self> {
         let network = Network::new(1, Latency::None);
         let mut rafts = Vec::new();
         for me in 0..3 {

@@ -20,11 +20,6 @@ fn text_after(calls: &[Call]) -> ExactlyOnce<String> {
     text
 }
 
-fn snapshot_after(calls: &[Call], mut out: Vec<u8>) -> Vec<u8> {
-    text_after(calls).snapshot(&mut out);
-    out
-}
-
 // milestone: 3A a-resent-request-is-executed-once: seen
 /// A request is outdated if its client has a higher serial number in the table, and executed if its
 /// own reply is stored. Otherwise it is new.
@@ -95,15 +90,18 @@ fn a_duplicate_is_answered() {
 /// Both the session table and the state machine are appended to `out`.
 #[test]
 fn a_snapshot_contains_the_table_and_the_machine() {
-    let snapshot = snapshot_after(&[(7, 1, "a")], vec![1, 2, 3]);
+    let snapshot_of = |text: &str, serial| {
+        let (mut state, mut out) = (ExactlyOnce::new(text.to_owned()), vec![1, 2, 3]);
+        state.sessions.last.insert(7, (serial, Some("a".into())));
+        state.snapshot(&mut out);
+        out
+    };
     println!("input: `out` holds [1, 2, 3]");
+    let snapshot = snapshot_of("a", 1);
     assert_eq!(snapshot.get(..3), Some(&[1, 2, 3][..]), "the first bytes of `out`");
-    let mut other_machine = text_after(&[(7, 1, "a")]);
-    other_machine.machine.push('b');
-    for (other, part) in [(text_after(&[(7, 2, "a")]), "tables"), (other_machine, "machines")] {
+    for (text, serial, part) in [("a", 2, "session tables"), ("b", 1, "state machines")] {
         println!("input: two states that differ only in their {part}");
-        let mut out = vec![1, 2, 3];
-        other.snapshot(&mut out);
+        let out = snapshot_of(text, serial);
         assert!(out != snapshot, "their snapshots\nexpected: different\nactual: equal");
     }
 }
@@ -116,7 +114,8 @@ fn the_session_table_survives_a_snapshot() {
     println!(
         "input: a server at client 7's serial 1 (\"a\") restores a snapshot at serial 2 (\"ab\")"
     );
-    let snapshot = snapshot_after(&[(7, 1, "a"), (7, 2, "b")], Vec::new());
+    let mut snapshot = Vec::new();
+    text_after(&[(7, 1, "a"), (7, 2, "b")]).snapshot(&mut snapshot);
     let (mut text, mut decoder) = (text_after(&[(7, 1, "a")]), Decoder::new(&snapshot));
     assert_eq!(text.restore(&mut decoder).map_err(|it| it.to_string()), Ok(()), "the result");
     assert_eq!(text.machine(), "ab", "the machine's text");
