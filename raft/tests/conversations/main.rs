@@ -1,5 +1,5 @@
 //! Transcripts of elections, writes, conflicts, restarts and snapshots. Read these first, and then
-//! the tests in `figure2`, which cover each sentence of the paper's rules.
+//! the tests in `milestones` and `reference/figure2`, which cover the paper's rules.
 //!
 //! In each script, a line that starts with `>` is an event. The lines below it show the resulting
 //! messages and state changes of three servers. The test replays the script, and compares the

@@ -2,7 +2,7 @@ mod commit_rule;
 mod durability;
 mod flow_control;
 #[expect(dead_code, reason = "the lab's tests use the other helpers")]
-#[path = "../../../../raft/tests/figure2/helpers.rs"]
+#[path = "../../../../raft/tests/reference/figure2/helpers.rs"]
 mod helpers;
 mod large_requests;
 mod storage_kinds;

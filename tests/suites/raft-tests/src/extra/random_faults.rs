@@ -2,8 +2,8 @@
 //! saves, links that are cut in one direction, and slow services. The invariants of Figure 3 must
 //! always hold, and the group must work again once the faults end.
 //!
-//! `raft/tests/core_simulation` checks the same properties a thousand times faster, but only for
-//! the reference solution. These tests check any solution, over the network.
+//! `raft/tests/reference/core_simulation` checks the same properties a thousand times faster, but
+//! only for the reference solution. These tests check any solution, over the network.
 
 use std::{panic::Location, time::Duration};
 

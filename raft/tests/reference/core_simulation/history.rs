@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use raft::{Index, ServerId, Term, log::Entry, log::Log, state::Core};
 
-use crate::server::{COMMAND_BYTES, Server};
+use super::server::{COMMAND_BYTES, Server};
 
 /// The leaders and commits so far, which no server may contradict.
 #[derive(Debug, Default)]

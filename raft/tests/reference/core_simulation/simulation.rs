@@ -14,7 +14,7 @@ use raft::{
 };
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
-use crate::{
+use super::{
     history::{EventCounts, History},
     server::{CrashPoint, Server},
 };
