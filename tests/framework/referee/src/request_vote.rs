@@ -247,7 +247,7 @@ pub(crate) fn note_unexplained_refusals(group: &mut Group) {
                 (group.name(number).to_owned(), group.name(candidate).to_owned());
             let why = || {
                 format!(
-                    "server {voter} refuses its vote to server {candidate} in term {term}, although it has given no vote in that term and its log is not ahead of the candidate's. Check that voted_for is cleared when the term increases"
+                    "server {voter} refuses its vote to server {candidate} in term {term}, although it has given no vote in that term and its log is not ahead of the candidate's. Figure 2 grants this vote, because an equal log is up to date, and voted_for applies only to the term in which it was set"
                 )
             };
             group.suspicions.record(number, at, Rule::FreeVote, why);
