@@ -161,30 +161,6 @@ fn a_slice_from_within_the_snapshot_is_empty() {
 
 // --- The last index of a term (end of §5.3) ---
 
-/// Checks `last_index_of_term_at_most` on fixed examples: within a term, between terms, before the
-/// first entry and after the last.
-#[test]
-fn the_last_index_of_a_term_is_right_in_fixed_examples() {
-    let log = log_with_terms(&[2, 2, 2, 5, 5, 7]);
-    let cases = [
-        ((6, 7), 6),
-        ((6, 6), 5),
-        ((6, 5), 5),
-        ((6, 4), 3),
-        ((2, 2), 2),
-        ((4, 2), 3),
-        ((6, 1), 0),
-        ((9, 9), 6),
-    ];
-    for ((index, term), expected) in cases {
-        assert_eq!(
-            log.last_index_of_term_at_most(index, term),
-            expected,
-            "up to {index}, term {term}"
-        );
-    }
-}
-
 /// Compares `last_index_of_term_at_most` with a linear search that moves back while the term is
 /// known and too high. That search can stop just before the snapshot's last entry. An index that is
 /// even lower to begin with is returned unchanged.

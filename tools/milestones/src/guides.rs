@@ -120,7 +120,7 @@ if let Role::Leader(leader) = &mut self.role {
             function("append_entries.rs", "append_entries"),
             function("append_entries.rs", "append_entries_reply"),
         ],
-        revises: &[],
+        revises: &[function("rules.rs", "tick"), function("rules.rs", "next_deadline")],
         given: &["HEARTBEAT_INTERVAL", "Core::queue_request"],
     },
     Guide {
@@ -250,7 +250,10 @@ if let Role::Leader(leader) = &mut self.role {
             function("storage.rs", "save").until_then("persister.save(Change::default());"),
             function("storage.rs", "restore"),
         ],
-        revises: &[],
+        revises: &[
+            function("rules.rs", "become_candidate"),
+            function("request_vote.rs", "request_vote"),
+        ],
         given: &[
             "HEAD_TAG",
             "Tag::encode",
@@ -264,7 +267,12 @@ if let Role::Leader(leader) = &mut self.role {
         step: "2C",
         section: "save-the-log",
         writes: &[],
-        revises: &[function("storage.rs", "save"), function("storage.rs", "restore")],
+        revises: &[
+            function("storage.rs", "save"),
+            function("storage.rs", "restore"),
+            function("rules.rs", "start"),
+            function("append_entries.rs", "append_missing_entries"),
+        ],
         given: &["encode_entries", "ENTRY_TAG"],
     },
     Guide {
@@ -310,6 +318,7 @@ index - Index::from(self.term(index).is_some_and(|own| own > term))",
             function("storage.rs", "save"),
             function("append_entries.rs", "append_entries"),
             function("append_entries.rs", "append_missing_entries"),
+            function("log.rs", "last_index_of_term_at_most"),
         ],
         given: &["Core::unsaved", "Log::last_included_index"],
     },

@@ -32,24 +32,6 @@ fn a_request_carries_the_leaders_id_and_the_position_of_its_entries() {
     assert_eq!(append_args_of(&take_request_to(&mut leader, 4, ELECTION_TIME)), &expected);
 }
 
-/// §5.1, results: the reply carries the receiver's term, so that the leader can update itself.
-#[test]
-fn the_reply_carries_the_current_term() {
-    let mut server = follower(5, &[]);
-    for (asked, answered) in [(4, 5), (5, 5), (6, 6)] {
-        assert_eq!(deliver_append_entries(&mut server, heartbeat(asked, (0, 0), 0)).term, answered);
-    }
-}
-
-/// §5.3, results: success means that the follower holds the entry before the new ones.
-#[test]
-fn success_means_that_the_logs_agree() {
-    let mut server = follower(5, &[1, 3]);
-    for prev in [(0, 0), (1, 1), (2, 3)] {
-        assert!(deliver_append_entries(&mut server, heartbeat(5, prev, 0)).success, "{prev:?}");
-    }
-}
-
 // --- Receiver implementation ---
 
 /// §5.1, step 1: a request from a leader of an older term is refused and changes nothing.
@@ -59,14 +41,6 @@ fn step_1_an_older_leader_is_refused() {
     let reply = deliver_append_entries(&mut server, append_request(4, (1, 1), &[4, 4], 3));
     assert_eq!(reply, AppendEntriesReply { term: 5, success: false, conflict: None });
     assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 1], 0));
-}
-
-/// §5.3, step 2: a request is refused if the log ends before the entry that precedes the new ones.
-#[test]
-fn step_2_a_follower_refuses_a_request_if_its_log_is_too_short() {
-    let mut server = follower(5, &[1, 3]);
-    assert!(!deliver_append_entries(&mut server, append_request(5, (3, 3), &[5], 4)).success);
-    assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 3], 0));
 }
 
 /// §5.3, step 2: a request is refused if the entry before the new ones has a different term.
@@ -94,14 +68,6 @@ fn step_2_a_heartbeat_can_be_refused() {
     );
 }
 
-/// §7, step 2: the last entry in the snapshot still has a term to compare.
-#[test]
-fn step_2_prev_log_term_is_compared_with_the_last_term_of_the_snapshot() {
-    let mut server = follower_with_snapshot(5, (9, 3), &[]);
-    assert!(deliver_append_entries(&mut server, append_request(5, (9, 3), &[5], 0)).success);
-    assert_eq!(log_terms(&server), [5]);
-}
-
 /// §7, step 2: earlier entries in the snapshot match, because they are committed and so every
 /// leader has them (§5.4.3).
 #[test]
@@ -123,70 +89,6 @@ fn step_2_a_request_inside_the_snapshot_changes_nothing() {
         (log_terms(&server), server.status().commit_index, server.status().last_index),
         (vec![3], 3, 4)
     );
-}
-
-/// §5.3, step 3: an entry that conflicts with a new one is deleted, with all that follow it.
-#[test]
-fn step_3_conflicting_entries_are_deleted() {
-    let mut server = follower(5, &[1, 1, 2, 2, 2]);
-    assert!(deliver_append_entries(&mut server, append_request(5, (1, 1), &[1, 3], 0)).success);
-    assert_eq!(log_terms(&server), [1, 1, 3]);
-}
-
-/// §5.3, step 3: without a conflict nothing is deleted, because the request may be an old one that
-/// arrives late.
-#[test]
-fn step_3_a_late_request_deletes_nothing() {
-    let mut server = follower(5, &[1, 1, 5, 5]);
-    assert!(deliver_append_entries(&mut server, append_request(5, (1, 1), &[1, 5], 0)).success);
-    assert!(deliver_append_entries(&mut server, heartbeat(5, (1, 1), 0)).success);
-    assert_eq!(log_terms(&server), [1, 1, 5, 5]);
-}
-
-/// §5.3, step 4: entries that the log lacks are appended.
-#[test]
-fn step_4_new_entries_are_appended() {
-    let mut server = follower(5, &[1]);
-    assert!(deliver_append_entries(&mut server, append_request(5, (1, 1), &[2, 5], 0)).success);
-    assert_eq!(log_terms(&server), [1, 2, 5]);
-    assert_eq!(server.log().entry(3).unwrap().command, command(3, 5));
-}
-
-/// §5.3, step 4: entries that the log already holds are not appended again.
-#[test]
-fn step_4_known_entries_are_not_appended_again() {
-    let mut server = follower(5, &[1, 2]);
-    for _ in 0..2 {
-        assert!(
-            deliver_append_entries(&mut server, append_request(5, (0, 0), &[1, 2, 5], 0)).success
-        );
-        assert_eq!(log_terms(&server), [1, 2, 5]);
-    }
-}
-
-/// §5.3, step 5: the follower's commit index follows the leader's.
-#[test]
-fn step_5_the_leaders_commit_index_is_adopted() {
-    let mut server = follower(5, &[1, 1]);
-    deliver_append_entries(&mut server, append_request(5, (2, 1), &[5, 5], 3));
-    assert_eq!(server.status().commit_index, 3);
-}
-
-/// §5.3, step 5: the commit index does not pass the last new entry, because later entries may
-/// differ from the leader's.
-#[test]
-fn step_5_nothing_after_the_last_new_entry_is_committed() {
-    let mut server = follower(5, &[1, 1, 1, 1]);
-    deliver_append_entries(&mut server, append_request(5, (1, 1), &[1], 4));
-    assert_eq!(server.status().commit_index, 2);
-}
-
-/// §5.3, step 5: for a heartbeat, the last "new" entry is the one at `prev_log_index`.
-#[test]
-fn step_5_a_heartbeat_commits_only_up_to_prev_log_index() {
-    let mut server = follower(5, &[1, 1, 1, 1]);
-    deliver_append_entries(&mut server, heartbeat(5, (3, 1), 4));
-    assert_eq!(server.status().commit_index, 3);
 }
 
 // --- Finding the last common entry faster (end of §5.3) ---

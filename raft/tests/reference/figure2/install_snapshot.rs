@@ -19,20 +19,6 @@ fn snapshot_apply_message(index: Index, term: Term) -> ApplyMsg {
     ApplyMsg::Snapshot { index, term, snapshot: service_state_at(index) }
 }
 
-// --- Results ---
-
-/// §5.1, results: the reply carries the receiver's term, so that the leader can update itself.
-#[test]
-fn the_reply_carries_the_current_term() {
-    let mut server = follower(5, &[]);
-    for (asked, answered) in [(4, 5), (5, 5), (6, 6)] {
-        assert_eq!(
-            deliver_install_snapshot(&mut server, snapshot_request(asked, (asked, 4))).term,
-            answered
-        );
-    }
-}
-
 // --- Receiver implementation ---
 
 /// Step 1: a leader of an older term is answered and ignored.
@@ -45,15 +31,6 @@ fn step_1_an_older_leader_is_refused() {
         (take_changes_to_save(&mut server), take_apply_messages(&mut server)),
         (None, vec![])
     );
-}
-
-/// Steps 2 to 4 assemble a snapshot from chunks. This implementation sends the whole snapshot in
-/// one request, so a single request installs it.
-#[test]
-fn steps_2_to_4_a_single_request_installs_the_whole_snapshot() {
-    let mut server = follower(5, &[]);
-    deliver_install_snapshot(&mut server, snapshot_request(5, (3, 3)));
-    assert_eq!(take_changes_to_save(&mut server).unwrap().snapshot, Some(service_state_at(3)));
 }
 
 /// Step 5: the snapshot is saved atomically with the log that follows it.
@@ -132,18 +109,6 @@ fn step_7_a_log_that_differs_is_discarded() {
     );
     let saved = take_changes_to_save(&mut server).unwrap();
     assert_eq!((saved.from, saved.entries), (3, vec![]));
-}
-
-/// Step 7: if the log ends before the snapshot's last index, the whole log is discarded.
-#[test]
-fn step_7_a_log_that_is_too_short_is_discarded() {
-    let mut server = follower(5, &[1, 1, 2, 3]);
-    deliver_install_snapshot(&mut server, snapshot_request(5, (7, 4)));
-    assert_eq!(
-        (log_terms(&server), server.status().first_index, server.status().last_index),
-        (vec![], 8, 7)
-    );
-    assert_eq!(server.status().last_term, 4);
 }
 
 /// Step 8: the state machine is reset with the snapshot, once.

@@ -1,7 +1,6 @@
 //! *InstallSnapshot RPC* (Figure 13): when a leader sends one, and what the reply means.
 
 use raft::{
-    install_snapshot::InstallSnapshotArgs,
     ready::{Message, Request},
     state::Core,
     timing::HEARTBEAT_INTERVAL,
@@ -38,17 +37,6 @@ fn the_leader_sends_entries_if_a_follower_needs_no_compacted_entry() {
     assert_eq!(append_args_of(&request).entries, entries(5, &[2, 3]));
     let (_, request) = leader_and_request((5, 2));
     assert_eq!(append_args_of(&request).entries, entries(6, &[3]));
-}
-
-/// §7, arguments: a request carries the leader's term and ID, the snapshot's last index and term,
-/// and all its bytes.
-#[test]
-fn a_request_holds_the_whole_snapshot() {
-    let (_, request) = leader_and_request((0, 0));
-    assert_eq!(
-        snapshot_args_of(&request),
-        &InstallSnapshotArgs { leader_id: ME, ..snapshot_request(5, (4, 2)) }
-    );
 }
 
 /// §7: after the snapshot the entries that follow it are sent, at once.

@@ -1,5 +1,5 @@
-//! One unit test for each sentence of Figures 2 and 13 of the extended Raft paper. The tests call a
-//! single `Core` directly, without a clock, a network or storage.
+//! Unit tests of Figures 2 and 13 of the extended Raft paper, in more detail than the milestones'
+//! tests. They call a single `Core` directly, and may rely on our solution's choices.
 //!
 //! The server under test is always number 0 of five. Logs are written as the terms of their
 //! entries.

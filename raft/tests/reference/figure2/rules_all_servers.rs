@@ -22,17 +22,6 @@ fn assert_follower_in(server: &Core, term: Term) {
 
 // --- Applying ---
 
-/// §5.3: once `commit_index` is above `last_applied`, the entries between are applied, in order.
-#[test]
-fn committed_entries_are_applied_in_order() {
-    let mut server = follower(3, &[1, 2, 3]);
-    server.append_entries(heartbeat(3, (3, 3), 2), Time::ZERO);
-    assert_eq!(
-        take_apply_messages(&mut server),
-        [apply_message_for(1, 1), apply_message_for(2, 2)]
-    );
-}
-
 /// §5.3: nothing is applied twice, and nothing before it is committed.
 #[test]
 fn entries_are_applied_once() {

@@ -2,7 +2,6 @@
 
 use raft::{
     Time,
-    ready::Request,
     state::{Core, Saved},
     timing::ELECTION_TIMEOUT,
 };
@@ -28,19 +27,6 @@ fn wins_election_with(answers: &[(usize, u64)]) -> bool {
 
 // --- On conversion to candidate ---
 
-/// §5.2: a candidacy begins with a new term.
-#[test]
-fn a_candidate_begins_a_term() {
-    let server = new_candidate();
-    assert_eq!((server.status().role, server.status().term), ("candidate", 5));
-}
-
-/// §5.2: a candidate votes for itself.
-#[test]
-fn a_candidate_votes_for_itself() {
-    assert_eq!(new_candidate().status().voted_for, Some(ME));
-}
-
 /// §5.2: a candidate resets its election timer, so the election gets one full timeout.
 #[test]
 fn a_candidate_resets_its_timer() {
@@ -51,48 +37,12 @@ fn a_candidate_resets_its_timer() {
     assert_eq!(server.status().term, 6);
 }
 
-/// §5.2: a candidate asks all other servers for their votes.
-#[test]
-fn a_candidate_requests_votes_from_all_other_servers() {
-    let messages = take_requests(&mut new_candidate(), ELECTION_TIME);
-    assert_eq!(sorted_receivers(&messages), [1, 2, 3, 4]);
-    assert!(
-        messages
-            .iter()
-            .all(|message| matches!(message.request, Request::RequestVote(args) if args.term == 5))
-    );
-}
-
 // --- Votes ---
-
-/// §5.2: a candidate wins with the votes of a majority, including its own. That is three of five.
-#[test]
-fn a_candidate_with_a_majority_of_votes_becomes_the_leader() {
-    assert!(!wins_election_with(&[(1, 5)]));
-    assert!(wins_election_with(&[(1, 5), (4, 5)]));
-}
 
 /// §5.2: a vote counts once, however often its reply arrives.
 #[test]
 fn a_repeated_vote_counts_once() {
     assert!(!wins_election_with(&[(1, 5), (1, 5), (1, 5)]));
-}
-
-/// §5.2: a candidate needs votes from a majority of all servers, not just replies.
-#[test]
-fn refusals_do_not_make_a_majority() {
-    let mut server = candidate(5, &[]);
-    server.request_vote_reply(1, 5, granted_vote(5), ELECTION_TIME);
-    for voter in [2, 3, 4] {
-        server.request_vote_reply(voter, 5, refused_vote(5), ELECTION_TIME);
-    }
-    assert_eq!(server.status().role, "candidate");
-}
-
-/// §5.2: a vote counts in its own term only.
-#[test]
-fn a_vote_of_an_older_term_does_not_count() {
-    assert!(!wins_election_with(&[(1, 4), (2, 4), (3, 4), (4, 4)]));
 }
 
 /// §5.2: votes that arrive after the candidacy has ended do not elect the server.
@@ -119,14 +69,6 @@ fn a_late_vote_changes_nothing() {
         append_args_of(beats.iter().find(|message| message.to == 1).unwrap()).prev_log_index,
         1
     );
-}
-
-/// §5.2: a lone server is a majority.
-#[test]
-fn a_lone_server_elects_itself() {
-    let mut server = Core::new(0, 1, Saved::default(), 1, Time::ZERO);
-    server.tick(ELECTION_TIME);
-    assert_eq!(server.state(), (1, true));
 }
 
 /// §5.2: half of an even number of servers is not a majority.
@@ -166,14 +108,6 @@ fn a_candidate_recognises_the_leader_by_its_snapshot() {
     let mut server = candidate(5, &[]);
     server.install_snapshot(snapshot_request(5, (3, 4)), ELECTION_TIME);
     assert_eq!(server.status().role, "follower");
-}
-
-/// §5.2: a leader of an older term is refused, and the candidacy goes on.
-#[test]
-fn a_candidate_refuses_an_older_leader() {
-    let mut server = candidate(5, &[]);
-    assert!(!server.append_entries(heartbeat(4, (0, 0), 0), ELECTION_TIME).success);
-    assert_eq!(server.status().role, "candidate");
 }
 
 /// §5.2: if an election times out without a winner, a new one begins in a new term, without the old

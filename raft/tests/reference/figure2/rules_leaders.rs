@@ -66,43 +66,7 @@ fn a_request_with_entries_counts_as_a_heartbeat() {
     assert_eq!(leader.next_deadline(), later + HEARTBEAT_INTERVAL);
 }
 
-/// §5.2: a leader has no election timeout.
-#[test]
-fn a_leader_has_no_election_timeout() {
-    let mut leader = leader(5, &[]);
-    leader.tick(100 * SECOND_ELECTION_TIME);
-    assert_eq!(leader.state(), (5, true));
-}
-
-/// §5.2: a deposed leader has an election timeout again.
-#[test]
-fn a_deposed_leader_may_start_another_election() {
-    let mut server = leader(5, &[2]);
-    server.request_vote(vote_request(3, 6, (1, 1)), 10 * SECOND_ELECTION_TIME);
-    assert!(server.next_deadline() > 10 * SECOND_ELECTION_TIME);
-    server.tick(11 * SECOND_ELECTION_TIME);
-    assert_eq!((server.status().role, server.status().term), ("candidate", 7));
-}
-
 // --- Commands ---
-
-/// §5.3: a command from a client is appended to the leader's log.
-#[test]
-fn a_command_is_appended() {
-    let mut leader = leader(5, &[1, 2]);
-    assert_eq!(leader.start(command(3, 5)), Some(3));
-    assert_eq!(leader.start(command(4, 5)), Some(4));
-    assert_eq!(log_terms(&leader), [1, 2, 5, 5]);
-}
-
-/// §5.1: only the leader takes commands.
-#[test]
-fn only_the_leader_takes_commands() {
-    for mut server in [follower(5, &[1]), candidate(5, &[1])] {
-        assert_eq!(server.start(command(2, 5)), None);
-        assert_eq!(log_terms(&server), [1]);
-    }
-}
 
 /// §5.3: the client can be answered once the command is applied, and that is not before it is
 /// committed.

@@ -22,18 +22,6 @@ fn leader_with_command_accepted_by(term: Term, log: &[Term], followers: &[usize]
     leader
 }
 
-/// §5.3: an entry that a majority holds, the leader included, is committed.
-#[test]
-fn an_entry_on_a_majority_is_committed() {
-    assert_eq!(leader_with_command_accepted_by(5, &[], &[2, 4]).status().commit_index, 1);
-}
-
-/// §5.3: an entry that only a minority holds is not committed.
-#[test]
-fn an_entry_on_a_minority_is_not_committed() {
-    assert_eq!(leader_with_command_accepted_by(5, &[], &[3]).status().commit_index, 0);
-}
-
 /// §5.3: one follower counts once, however often it answers.
 #[test]
 fn a_repeated_answer_counts_once() {
@@ -57,17 +45,6 @@ fn the_commit_index_is_the_median_match_index() {
     }
     // `match_index` is 4 for the leader itself, and 1, 2, 3 and 4 for the followers.
     assert_eq!(leader.status().commit_index, 3);
-}
-
-/// §5.4.2: entries of older terms are committed with the first one of the current term.
-#[test]
-fn older_entries_are_committed_indirectly() {
-    let mut leader = leader_with_command_accepted_by(5, &[1, 2], &[1, 2]);
-    assert_eq!(leader.status().commit_index, 3);
-    assert_eq!(
-        take_apply_messages(&mut leader),
-        [apply_message_for(1, 1), apply_message_for(2, 2), apply_message_for(3, 5)]
-    );
 }
 
 /// §5.4.2, Figure 8: an entry of an older term is not committed by counting its replicas, not even
@@ -104,15 +81,6 @@ fn catching_up_with_older_entries_commits_nothing() {
     leader.start(command(3, 4));
     older.iter().for_each(|message| deliver_success(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 0);
-}
-
-/// §5.3: followers learn of a commit from the next request.
-#[test]
-fn followers_learn_what_is_committed() {
-    let mut leader = leader_with_command_accepted_by(5, &[], &[1, 2, 3, 4]);
-    for message in take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL) {
-        assert_eq!(append_args_of(&message).leader_commit, 1);
-    }
 }
 
 /// §5.3: if there is nothing else to send, the leader soon sends one request to announce the

@@ -27,15 +27,6 @@ fn the_current_term_is_the_latest_one_seen() {
     }
 }
 
-/// §5.2, `voted_for`: nobody at first, then the candidate that has our vote.
-#[test]
-fn the_vote_is_remembered() {
-    let mut server = new_server();
-    assert_eq!(server.status().voted_for, None);
-    server.request_vote(vote_request(3, 1, (0, 0)), Time::ZERO);
-    assert_eq!(server.status().voted_for, Some(3));
-}
-
 /// §5.2, `voted_for`: a vote is for one term only.
 #[test]
 fn a_new_term_begins_without_a_vote() {
@@ -43,39 +34,6 @@ fn a_new_term_begins_without_a_vote() {
     server.request_vote(vote_request(3, 1, (0, 0)), Time::ZERO);
     server.append_entries(heartbeat(2, (0, 0), 0), Time::ZERO);
     assert_eq!(server.status().voted_for, None);
-}
-
-/// §5.3, `log[]`: the first index is 1.
-#[test]
-fn the_first_index_is_1() {
-    assert_eq!(new_server().log().last_index(), 0);
-    assert_eq!(leader(1, &[]).start(command(1, 1)), Some(1));
-}
-
-/// §5.3, `log[]`: an entry holds the command and the term in which the leader received it.
-#[test]
-fn an_entry_holds_its_command_and_its_term() {
-    let mut leader = leader(4, &[1, 3]);
-    leader.start(command(3, 4));
-    let entry = leader.log().entry(3).unwrap();
-    assert_eq!((entry.term, &entry.command), (4, &command(3, 4)));
-}
-
-/// §5.2, persistent state: a vote is saved before the reply is sent.
-#[test]
-fn a_vote_is_saved_before_the_answer() {
-    let mut server = follower(1, &[]);
-    assert!(server.request_vote(vote_request(3, 2, (0, 0)), Time::ZERO).vote_granted);
-    let head = Head { current_term: 2, voted_for: Some(3), ..Head::default() };
-    assert_eq!(take_changes_to_save(&mut server).unwrap().head, head);
-}
-
-/// §5.2, persistent state: a vote without a new term is saved too.
-#[test]
-fn a_vote_is_saved_even_if_the_term_does_not_change() {
-    let mut server = follower(2, &[]);
-    assert!(server.request_vote(vote_request(3, 2, (0, 0)), Time::ZERO).vote_granted);
-    assert_eq!(take_changes_to_save(&mut server).unwrap().head.voted_for, Some(3));
 }
 
 /// §5.1, persistent state: a newer term is saved before the reply, even without a vote.
@@ -181,15 +139,6 @@ fn a_snapshot_is_known_to_be_committed() {
     let mut server = follower_with_snapshot(3, (5, 2), &[3]);
     assert_eq!((server.status().commit_index, server.status().last_applied), (5, 5));
     assert_eq!(take_apply_messages(&mut server), []);
-}
-
-/// §5.3, `commit_index`: it only grows, even if an old message carries a lower value.
-#[test]
-fn the_commit_index_never_goes_back() {
-    let mut server = follower(1, &[1, 1, 1]);
-    server.append_entries(heartbeat(1, (3, 1), 2), Time::ZERO);
-    server.append_entries(heartbeat(1, (3, 1), 1), Time::ZERO);
-    assert_eq!(server.status().commit_index, 2);
 }
 
 /// §5.3, `last_applied`: it only grows, up to `commit_index`.

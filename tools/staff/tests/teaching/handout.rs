@@ -162,7 +162,7 @@ fn no_line_of_the_solution_remains() {
 #[test]
 fn a_guided_handout_has_no_tests_of_optional_work() {
     let scope = HandoutScope::guided(Lab::RAFT, None).expect("the lab has a guided handout");
-    let tests = &file_texts(handout_of(scope))[Path::new("raft/tests/figure2.rs")];
+    let tests = &file_texts(handout_of(scope))[Path::new("raft/tests/milestones/main.rs")];
     assert!(!tests.contains("flow_control"));
 }
 
