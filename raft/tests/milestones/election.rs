@@ -95,7 +95,7 @@ fn a_vote_request_carries_the_arguments_of_figure_2() {
 /// other term changes nothing.
 #[test]
 fn only_a_newer_term_is_adopted() {
-    let unchanged = ("candidate", 5, Some(ME));
+    let unchanged = role_term_vote(&candidate(5, &[]));
     for (term, expected) in [(4, unchanged), (5, unchanged), (7, ("follower", 7, None))] {
         println!("input: a candidate of term 5, which has voted for itself, sees term {term}");
         let mut server = candidate(5, &[]);

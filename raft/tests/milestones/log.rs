@@ -306,7 +306,7 @@ fn a_rejected_request_only_resets_the_timer() {
     assert_eq!(timer_was_reset(&server), true, "whether the timer is reset");
 }
 
-// milestone: 2B catch-up: back_up_next_index, append_entries_reply, conflict_with
+// milestone: 2B catch-up: back_up_next_index, append_entries_reply, conflict_with, queue_append_entries
 /// After each rejection, the leader tries again from an earlier index, until
 /// the logs match.
 #[test]

@@ -61,7 +61,7 @@ async fn the_term_and_the_vote_survive_a_crash() {
     assert_eq!((status.term, status.voted_for), (2, Some(3)), "(current_term, voted_for)");
 }
 
-// milestone: 2C save-the-log: rules::start
+// milestone: 2C save-the-log: rules::start, replicate, queue_append_entries
 /// The leader's new entry must be saved, so it calls `log_changed_from`.
 #[test]
 fn the_leader_saves_its_new_entry() {

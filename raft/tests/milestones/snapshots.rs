@@ -79,7 +79,7 @@ fn compaction_keeps_the_entries_after_the_snapshot() {
     }
 }
 
-// milestone: 2D trim-the-log: snapshot, compact
+// milestone: 2D trim-the-log: snapshot, compact, append_entries, take_committed
 /// A snapshot trims the log and is saved with it, unless its index is not
 /// beyond the previous snapshot.
 #[test]
@@ -100,7 +100,7 @@ fn a_newer_snapshot_trims_the_log_and_is_saved() {
     }
 }
 
-// milestone: 2D trim-the-log: save, snapshot, compact
+// milestone: 2D trim-the-log: save, snapshot, compact, append_entries, take_committed
 /// A save stores the new snapshot, and drops the entries that it covers.
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_replaces_the_stored_entries() {
@@ -144,7 +144,7 @@ fn the_last_index_of_a_term_is_found_after_a_snapshot() {
     }
 }
 
-// milestone: 2D restart-from-a-snapshot: save, snapshot, compact
+// milestone: 2D restart-from-a-snapshot: save, snapshot, compact, append_entries, take_committed
 /// A save without a new snapshot keeps the stored one.
 #[tokio::test(start_paused = true)]
 async fn a_later_save_keeps_the_snapshot() {
@@ -154,7 +154,7 @@ async fn a_later_save_keeps_the_snapshot() {
     assert_eq!(node.persister.read_snapshot(), service_state_at(9), "the stored snapshot");
 }
 
-// milestone: 2D restart-from-a-snapshot: restore, save, snapshot, compact
+// milestone: 2D restart-from-a-snapshot: restore, save, snapshot, compact, append_entries, take_committed
 /// A restarted server continues with the entries after its snapshot.
 #[tokio::test(start_paused = true)]
 async fn a_restarted_server_continues_after_its_snapshot() {
