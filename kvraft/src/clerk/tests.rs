@@ -3,12 +3,10 @@
 use std::{
     cell::RefCell,
     future::ready,
-    panic::AssertUnwindSafe,
     sync::{Arc, Mutex},
     time::Duration,
 };
 
-use futures::FutureExt;
 use labrpc::{Latency, Network, Service};
 use tarpc::client::RpcError;
 use tokio::time::{Instant, timeout};
@@ -61,24 +59,10 @@ async fn call(
     (result.unwrap_or_else(|_| panic!("{RETURNS} no result after a minute")), asked.into_inner())
 }
 
-async fn check_ask_leader() {
-    for (attempt, expected) in [(Answered, Some(1)), (Refused, None), (Lost, None)] {
-        println!("input: server 1 is the presumed leader, and every attempt there is {attempt:?}");
-        let mut group = Group::new(vec![0, 1, 2]);
-        group.leader = 1;
-        let (answer, _) = call(&mut group, Method::AskLeader, [Answered, attempt, Answered]).await;
-        assert_eq!(answer, expected, "the server whose answer is returned");
-    }
-}
-
-// milestone: 3A a-put-reaches-the-log: ask_all
+// milestone: 3A a-put-reaches-the-log: ask_all, ask_leader
 /// One round tries every server until one answers, and returns `None` if no server does.
 #[tokio::test(start_paused = true)]
 async fn a_round_finds_the_server_that_answers() {
-    // A mistake in `ask_leader` is reported by its own test.
-    if AssertUnwindSafe(check_ask_leader()).catch_unwind().await.is_err() {
-        return;
-    }
     let mut group = Group::new(vec![0, 1, 2]);
     for attempts in [
         [Refused, Refused, Answered],
@@ -121,7 +105,7 @@ async fn submit_each(commands: &[&str]) -> (Vec<Option<String>>, Vec<Request<Str
     (outputs, requests)
 }
 
-// milestone: 3A a-put-reaches-the-log: send_until_answered, ask_all
+// milestone: 3A a-put-reaches-the-log: send_until_answered, ask_all, ask_leader
 /// The clerk tries the servers until one returns the output, and pauses between the rounds.
 #[tokio::test(start_paused = true)]
 async fn the_clerk_retries_until_it_gets_the_output() {
@@ -137,7 +121,13 @@ async fn the_clerk_retries_until_it_gets_the_output() {
 /// The result is the presumed leader's answer, or `None` if that server refuses or its RPCs fail.
 #[tokio::test(start_paused = true)]
 async fn only_the_presumed_leader_is_asked() {
-    check_ask_leader().await;
+    for (attempt, expected) in [(Answered, Some(1)), (Refused, None), (Lost, None)] {
+        println!("input: server 1 is the presumed leader, and every attempt there is {attempt:?}");
+        let mut group = Group::new(vec![0, 1, 2]);
+        group.leader = 1;
+        let (answer, _) = call(&mut group, Method::AskLeader, [Answered, attempt, Answered]).await;
+        assert_eq!(answer, expected, "the server whose answer is returned");
+    }
 }
 
 // milestone: 3A a-resent-request-is-executed-once: request

@@ -1,8 +1,7 @@
 //! Tests one server of a group of three. The tests read its apply channel themselves.
 
-use std::{future::pending, panic::AssertUnwindSafe, time::Duration};
+use std::{future::pending, time::Duration};
 
-use futures::FutureExt;
 use labgob::{DecodeError, Decoder};
 use labrpc::{Latency, Network};
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, apply_channel};
@@ -46,14 +45,8 @@ struct TestServer {
 }
 
 impl TestServer {
-    /// Starts three Rafts, and returns a server on the leader or on a follower. Returns `None` if
-    /// they panic or elect no leader, which is not the fault of this lab's functions.
-    async fn new(is_leader: bool, raft_state_bytes_max: Option<usize>) -> Option<TestServer> {
-        let server = TestServer::after_election(is_leader, raft_state_bytes_max);
-        AssertUnwindSafe(server).catch_unwind().await.ok()?
-    }
-
-    async fn after_election(is_leader: bool, raft_state_bytes_max: Option<usize>) -> Option<Self> {
+    /// Starts three Rafts, and returns a server on the leader or on a follower.
+    async fn new(is_leader: bool, raft_state_bytes_max: Option<usize>) -> Self {
         let network = Network::new(1, Latency::None);
         let mut rafts = Vec::new();
         for me in 0..3 {
@@ -70,7 +63,8 @@ impl TestServer {
             rafts.push((raft, persister, committed));
         }
         sleep(Duration::from_secs(3)).await;
-        let leader = rafts.iter().position(|(raft, ..)| raft.get_state().1)?;
+        let leader =
+            rafts.iter().position(|(raft, ..)| raft.get_state().1).expect("Raft elects a leader");
         let (raft, persister, committed) = rafts.remove((leader + usize::from(!is_leader)) % 3);
         for (.., committed) in rafts {
             tokio::spawn(async move { while committed.recv().await.is_some() {} });
@@ -82,7 +76,7 @@ impl TestServer {
             |text, out| text.snapshot(out),
         );
         let rsm = Rsm::spawn_tasks(raft, replica, |_| pending());
-        Some(TestServer { rsm, committed, persister, _network: network })
+        TestServer { rsm, committed, persister, _network: network }
     }
 
     async fn next_message(&self) -> Option<ApplyMsg> {
@@ -105,7 +99,7 @@ impl TestServer {
 /// and its term.
 #[tokio::test(start_paused = true)]
 async fn the_leader_logs_a_command_and_registers_its_caller() {
-    let Some(server) = TestServer::new(true, None).await else { return };
+    let server = TestServer::new(true, None).await;
     println!("input: the command \"a\", on the leader");
     let position = server.rsm.start("a".into()).map(|(position, _)| position);
     let registered = server.rsm.shared.lock_waiting_callers().registered_callers();
@@ -130,7 +124,7 @@ async fn the_leader_logs_a_command_and_registers_its_caller() {
 /// A server that is not the leader refuses a command.
 #[tokio::test(start_paused = true)]
 async fn a_follower_starts_no_command() {
-    let Some(server) = TestServer::new(false, None).await else { return };
+    let server = TestServer::new(false, None).await;
     println!("input: the command \"a\", on a follower");
     let position = server.rsm.start("a".into()).map(|(position, _)| position);
     assert_eq!(position, Err(NotLeader), "the result");
@@ -140,7 +134,7 @@ async fn a_follower_starts_no_command() {
 /// A committed command is applied once, and its caller gets the output.
 #[tokio::test(start_paused = true)]
 async fn an_applied_entry_answers_its_caller() {
-    let Some(server) = TestServer::new(true, None).await else { return };
+    let server = TestServer::new(true, None).await;
     println!("input: the leader commits \"a\" and \"b\", for a machine that appends to a text");
     let started = ["a", "b"].map(|command| server.rsm.start(command.into()));
     server.apply_committed_entries().await;
@@ -153,7 +147,7 @@ async fn an_applied_entry_answers_its_caller() {
 /// A server that is not the leader returns `NotLeader`.
 #[tokio::test(start_paused = true)]
 async fn a_follower_refuses_a_submitted_command() {
-    let Some(server) = TestServer::new(false, None).await else { return };
+    let server = TestServer::new(false, None).await;
     println!("input: the command \"a\", on a follower");
     let result = timeout(COMMIT_TIME, server.rsm.submit("a".into())).await;
     assert_eq!(result, Ok(Err(NotLeader)), "the result, unless the call times out");
@@ -163,7 +157,7 @@ async fn a_follower_refuses_a_submitted_command() {
 /// The leader waits until it has applied the command, and returns its output.
 #[tokio::test(start_paused = true)]
 async fn the_leader_returns_the_output_of_a_submitted_command() {
-    let Some(server) = TestServer::new(true, None).await else { return };
+    let server = TestServer::new(true, None).await;
     println!("input: the command \"a\" on the leader, for a machine that appends to a text");
     let submit = timeout(COMMIT_TIME, server.rsm.submit("a".into()));
     let (result, ()) = tokio::join!(submit, server.apply_committed_entries());
@@ -175,7 +169,7 @@ async fn the_leader_returns_the_output_of_a_submitted_command() {
 /// A follower applies every committed command too, and a no-op changes nothing.
 #[tokio::test(start_paused = true)]
 async fn a_follower_applies_commands_and_skips_a_no_op() {
-    let Some(server) = TestServer::new(false, None).await else { return };
+    let server = TestServer::new(false, None).await;
     println!("input: a follower receives \"a\", a no-op and \"b\", which it appends to a text");
     for (index, command) in [(1, Some("a")), (2, None), (3, Some("b"))] {
         let entry = server.rsm.shared.encode_entry(command.map(String::from));
@@ -189,7 +183,7 @@ async fn a_follower_applies_commands_and_skips_a_no_op() {
 /// contains.
 #[tokio::test(start_paused = true)]
 async fn raft_gets_a_snapshot_that_is_due() {
-    let Some(server) = TestServer::new(true, Some(1000)).await else { return };
+    let server = TestServer::new(true, Some(1000)).await;
     println!("input: the limit is 1000 bytes, and a command appends 2000 bytes to an empty text");
     let _caller = server.rsm.start("x".repeat(2000));
     server.apply_committed_entries().await;

@@ -22,10 +22,9 @@ fn a_followers_deadline_is_its_election_timeout() {
     let server = Core::new(ME, SERVER_COUNT, Saved::default(), 1, ELECTION_TIME);
     // The field is private, so read it from the `Debug` output.
     let state = format!("{server:?}");
-    if let Some((_, rest)) = state.split_once(" election_deadline: ") {
-        let field = rest.split([',', ' ']).next().unwrap_or(rest);
-        assert_eq!(format!("{:?}", server.next_deadline()), field, "the deadline");
-    }
+    let (_, rest) = state.split_once(" election_deadline: ").expect("`Core` has this field");
+    let field = rest.split([',', ' ']).next().unwrap_or(rest);
+    assert_eq!(format!("{:?}", server.next_deadline()), field, "the deadline");
 }
 
 // milestone: 2A ask-for-votes: reset_election_timer, next_deadline

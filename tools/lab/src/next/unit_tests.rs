@@ -129,7 +129,10 @@ impl UnitTests {
             let Some((_, panic)) = failed.iter().find(|(name, _)| *name == test.name) else {
                 continue;
             };
-            let unwritten = place.first_unwritten(&test.functions).or_else(|| reached_todo(panic));
+            // The placeholder of a later milestone's function is good enough for this one.
+            let mut new = test.functions.clone();
+            new.retain(|function| place.is_new_function(function));
+            let unwritten = place.first_unwritten(&new).or_else(|| reached_todo(panic));
             self.failures.push(UnitFailure { place, file, test, panic: panic.clone(), unwritten });
         }
         Ok(())

@@ -3,6 +3,7 @@
 mod real_processes;
 mod saved_results;
 mod stand_in;
+mod unit_tests;
 
 use progress::{Mark, Standing, checklist};
 use test_support::assert_contains_all;
@@ -191,19 +192,64 @@ fn the_last_screen_holds_a_panic_and_its_line_among_long_prints() {
 }
 
 #[test]
-fn a_guided_lab_names_the_milestones_that_pass_along_with_a_task() {
+fn the_last_rows_show_new_ticks_and_the_next_task() {
+    let next = rule_of_milestone(3);
+    for (result, code) in [("todo", 0), ("fail", 0), ("panic", 1)] {
+        let workspace = Workspace::new(true);
+        workspace.edit(RAFT, &source(&format!("{}:*", rule_of_milestone(1).2), "todo"));
+        let first = workspace.expect(0, "next 2A");
+        assert!(!first.contains("new: [x]"), "milestone 1 may have been given: {first}");
+        workspace.edit(RAFT, &source(&format!("{}:*", next.2), result));
+        let screen = workspace.expect(code, "next 2A");
+        let expected = ["new: [x] 2A.2 ", "new: [x] 2A.3 ", "Milestone 4 ", next.0.task];
+        assert_contains_all(&unwrapped(&last_screen(&screen)), &expected);
+        let lesson = rule_of_milestone(2).0.rules[0].statement;
+        assert_contains_all(&unwrapped(&screen), &["also passes milestone 3 of part 2A.", lesson]);
+    }
+}
+
+#[test]
+fn a_failed_official_test_gets_no_task() {
     let workspace = Workspace::new(true);
-    workspace.write("Cargo.toml", "metadata = { course = \"2022\", style = \"guided\" }");
-    let stop_at = |index| {
-        workspace.edit(RAFT, &source(&format!("{}:*", rule_of_milestone(index).2), "todo"));
-        unwrapped(&workspace.expect(0, "next 2A"))
-    };
-    let first = stop_at(1);
-    assert!(!first.contains("also passes"), "milestone 1 may have been given: {first}");
-    assert_contains_all(
-        &stop_at(3),
-        &["also passes milestone 3 of part 2A.", "Milestone 4 is next"],
+    workspace.edit(RAFT, &source("TestFirst2A:*", "fail"));
+    let screen = workspace.expect(1, "next 2A");
+    assert!(
+        screen.contains("Milestone 6 of part 2A is not") && !screen.contains("task"),
+        "{screen}"
     );
+}
+
+#[test]
+fn an_anchor_that_several_parts_have_needs_its_part() {
+    let workspace = Workspace::new(true);
+    let refusal = workspace.expect(2, "next 2 --milestone=the-official-tests");
+    assert_contains_all(&refusal, &["2A/the-official-tests, 2B/the-official-tests"]);
+    let result = workspace.expect(0, "next 2 --milestone=2b/the-official-tests");
+    assert!(result.starts_with("passed  2B") && result.lines().count() == 1, "{result}");
+}
+
+#[test]
+fn older_milestones_get_one_seed_until_the_part_is_ticked() {
+    let (workspace, [old, last, open]) = (Workspace::new(false), [0, 2, 3].map(rule_of_milestone));
+    let unfinished = source(&format!("{}:*", open.2), "todo");
+    workspace.edit(RAFT, &unfinished);
+    workspace.expect(0, "next 2A");
+    workspace.edit(RAFT, &(unfinished.clone() + "# an edit\n"));
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["one new seed", "[>] 4. "]);
+    let first_seeds = workspace.seeds_of(&old.2);
+    assert_eq!((first_seeds.len(), workspace.seeds_of(&last.2).len()), (1, 4));
+    assert_eq!(workspace.progress().standing_of_milestone(old.0), Standing::PassedEarlier);
+    workspace.expect(0, "next 2A");
+    assert_ne!(workspace.seeds_of(&old.2), first_seeds);
+
+    // The bug shows only in the test's second run, which must come before the official tests.
+    let rare = format!("[ $test = {0} ] && [ $(grep -c {0} runs) -gt 1 ] && result=fail\n", old.2);
+    workspace.edit(RAFT, &rare);
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["Milestone 1 has passed before"]);
+    assert_eq!(workspace.seeds_of("TestFirst2A"), [0; 0]);
+    workspace.edit(RAFT, "");
+    assert!(!workspace.expect(0, "next 2A").contains("one new seed"));
+    assert_eq!(workspace.progress().standing_of_milestone(old.0), Standing::Passes);
 }
 
 #[test]

@@ -127,7 +127,7 @@ impl Workspace {
     ) -> (Option<i32>, String) {
         self.write("runs", "");
         let mut command = self.lab.command(&arguments.split(' ').collect::<Vec<_>>());
-        command.env(COMPILER_WARNINGS_VARIABLE, warnings);
+        command.env(COMPILER_WARNINGS_VARIABLE, warnings).env("CARGO", self.root().join("cargo"));
         let output = command.env("LAB_SUITES", self.root().join("programs")).output();
         let output = output.expect("lab can be started");
         (output.status.code(), output_to_string(&[output.stdout, output.stderr].concat()))

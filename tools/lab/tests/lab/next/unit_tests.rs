@@ -1,0 +1,136 @@
+//! Tests how `lab next` uses the unit tests of a guided lab. They are real, but the simulation is a
+//! stand-in, and so is cargo, which only calls the compiler.
+
+use std::{fs, os::unix::fs::PermissionsExt};
+
+use progress::Standing;
+use test_support::assert_contains_all;
+
+use super::{
+    stand_in::{RAFT, Workspace, rule_of_milestone, source},
+    unwrapped,
+};
+use crate::failure_messages::last_screen;
+
+const CARGO: &str = r#"#!/bin/sh
+rustc --test --edition=2024 --cap-lints=allow raft/tests/milestones/main.rs -o unit-tests \
+    --remap-path-prefix=raft/tests/milestones/../..=raft &&
+    echo '{"profile":{"test":true},"executable":"'"$PWD"'/unit-tests"}'
+"#;
+
+const TESTS: &str = r#"#[path = "../../src/rules.rs"]
+mod rules;
+
+// milestone: 2A ask-for-votes: next_deadline, tick
+/// The deadline follows the tick.
+#[test]
+fn indirect() {
+    assert_eq!(rules::next_deadline(), 2, "the deadline");
+}
+
+// milestone: 2A ask-for-votes: tick
+/// A tick adds one.
+#[test]
+fn direct() {
+    println!("input: now = 1");
+    assert_eq!(rules::tick(1), 2, "the time");
+}
+
+// milestone: 2A win-an-election: observe_term
+/// A newer term is adopted.
+#[test]
+fn later() {
+    assert_eq!(rules::observe_term(), (), "nothing");
+    assert_eq!(rules::TERM.get(), 1, "the term");
+}
+"#;
+
+const TODO: &str = "todo!(\"Lab 2A: write `tick`\")";
+
+fn guided_workspace() -> Workspace {
+    let workspace = Workspace::new(false);
+    workspace.write("Cargo.toml", "metadata = { lab = \"2\", style = \"guided\" }");
+    workspace.write("raft/tests/milestones/main.rs", TESTS);
+    workspace.write("cargo", CARGO);
+    let executable = fs::Permissions::from_mode(0o755);
+    fs::set_permissions(workspace.root().join("cargo"), executable).expect("the file is ours");
+    workspace
+}
+
+/// Gives `tick` and `observe_term` these bodies. The simulation has the results in `runs`.
+fn edit(workspace: &Workspace, tick: &str, observe_term: &str, runs: &str) {
+    let rules = format!(
+        "pub fn tick(now: u8) -> u8 {{\n    {tick}\n}}\n\
+         pub fn next_deadline() -> u8 {{\n    tick(1)\n}}\n\
+         pub fn observe_term() {{\n    {observe_term}\n}}\n\
+         pub fn become_leader_if_elected() {{\n}}\n\
+         thread_local!(pub static TERM: std::cell::Cell<u8> = 0.into());\n"
+    );
+    workspace.write("raft/src/rules.rs", &rules);
+    workspace.edit(RAFT, &format!("{runs}# {tick} {observe_term}\n"));
+}
+
+#[test]
+fn a_slip_is_named_before_any_simulation_and_an_unwritten_function_gets_its_task() {
+    let (workspace, (first, _, test)) = (guided_workspace(), rule_of_milestone(0));
+    edit(&workspace, TODO, "", "");
+    let task = workspace.expect(0, "next 2A");
+    assert_contains_all(
+        &task,
+        &["Milestone 1 is next.", "`todo!` of `tick` in raft/src/rules.rs:2."],
+    );
+
+    edit(&workspace, "dbg!(now) + 2", "", "");
+    assert_contains_all(
+        &unwrapped(&last_screen(&workspace.expect(1, "next 2A"))),
+        &[
+            "`tick` in raft/src/rules.rs:1 fails a unit test: A tick adds one. input: now = 1 \
+             checked: the time expected: 2 actual: 3 printed: ",
+            "replay: cargo test -p raft --test=milestones direct ",
+            "Milestone 1 of part 2A is not reached yet.",
+        ],
+    );
+    assert_eq!(workspace.seeds_of(&test), [0; 0]);
+
+    edit(&workspace, "now + 1", "", "");
+    let task = workspace.expect(0, "next 2A");
+    assert_contains_all(&task, &["new: [x] 2A.1 ", "Begin at the placeholder of `observe_term`"]);
+    edit(&workspace, "now + 1", "// Not yet.", "");
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["placeholder", "--skip=unit-tests"]);
+
+    // The slip in the new function also breaks the runs of the first milestone.
+    edit(&workspace, "now + 1", "TERM.set(7);", &source("*", "fail"));
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["`observe_term` in ", "Milestone 2 of"]);
+
+    edit(&workspace, "[0][now as usize]", "TERM.set(1);", "");
+    let screen = unwrapped(&workspace.expect(1, "next 2A"));
+    assert_contains_all(&screen, &["a panic in `tick`", "out of bounds", "has passed before"]);
+    assert_eq!(workspace.progress().standing_of_milestone(first), Standing::Open);
+
+    for command in ["next 2A --skip=unit-tests", "next 2A"] {
+        assert_contains_all(&workspace.expect(0, command), &["all 6 milestones reached"]);
+    }
+}
+
+#[test]
+fn the_simulation_decides_if_the_unit_tests_give_no_result() {
+    for (tick, note) in [
+        ("missing()", "--test=milestones` does not compile"),
+        ("std::process::exit(0)", "the unit test `direct` crashes"),
+        ("loop { std::thread::park() }", "the unit test `direct` hangs"),
+    ] {
+        let workspace = guided_workspace();
+        edit(&workspace, tick, "", "");
+        let screen = workspace.expect(0, "next 2A");
+        assert_contains_all(&screen, &[note, "all 6 milestones reached"]);
+        assert_eq!(screen.matches("only the simulation decides").count(), 1, "{screen}");
+    }
+}
+
+#[test]
+fn a_blank_lab_has_no_unit_tests() {
+    let workspace = guided_workspace();
+    workspace.write("Cargo.toml", "metadata = { lab = \"2\", style = \"blank\" }");
+    edit(&workspace, "now", "", "");
+    assert!(!workspace.expect(0, "next 2A").contains("unit"));
+}
