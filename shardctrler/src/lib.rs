@@ -45,8 +45,7 @@
 //! gets a quota of ⌊10/m⌋ shards, and 10 mod *m* of the groups get one more. The larger quotas go
 //! to the groups that currently own the most shards, because they would otherwise have to give one
 //! more away. Once the quotas are fixed, a shard moves only if its owner has left or is over its
-//! quota. `tests/rebalance.rs` checks that this is optimal, by comparing it with all possible
-//! choices.
+//! quota.
 //!
 //! Each server computes the assignment itself, so the result must be the *same* on every server.
 //! Groups are therefore kept in sorted maps, ties are broken by gid, and free shards are handed out
