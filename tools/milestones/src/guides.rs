@@ -27,7 +27,11 @@ pub(crate) const GUIDES: &[Guide] = &[
         section: "map-every-file",
         writes: &[function("coordinator.rs", "record_report")
             .until_then("self.tasks.insert(task, TaskState::Idle);")],
-        revises: &[function("coordinator.rs", "handle"), function("worker.rs", "work")],
+        revises: &[
+            function("coordinator.rs", "handle"),
+            function("worker.rs", "work"),
+            function("coordinator.rs", "assign"),
+        ],
         given: &[],
     },
     Guide {
@@ -57,7 +61,11 @@ pub(crate) const GUIDES: &[Guide] = &[
         step: "1",
         section: "share-the-work",
         writes: &[function("coordinator.rs", "may_start").until_then("true")],
-        revises: &[function("coordinator.rs", "assign"), function("worker.rs", "work")],
+        revises: &[
+            function("coordinator.rs", "assign"),
+            function("worker.rs", "work"),
+            function("coordinator.rs", "handle"),
+        ],
         given: &["WAIT_INTERVAL"],
     },
     Guide {
@@ -498,7 +506,10 @@ Ok(())",
             function("rebalance.rs", "rebalance")
                 .until_then("shards.fill(groups.first().copied().unwrap_or(NO_GROUP));"),
         ],
-        revises: &[],
+        revises: &[
+            function("controller.rs", "config_after_join"),
+            function("controller.rs", "apply"),
+        ],
         given: &[],
     },
     Guide {
@@ -512,7 +523,7 @@ Ok(())",
         step: "4A",
         section: "each-change-creates-one-configuration",
         writes: &[function("controller.rs", "config_after_move")],
-        revises: &[],
+        revises: &[function("controller.rs", "apply"), function("rebalance.rs", "rebalance")],
         given: &[],
     },
     Guide {
@@ -522,6 +533,7 @@ Ok(())",
         revises: &[
             function("controller.rs", "config_after_join"),
             function("controller.rs", "config_after_leave"),
+            function("controller.rs", "config_after_move"),
         ],
         given: &[],
     },
