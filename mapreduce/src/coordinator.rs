@@ -98,7 +98,8 @@ impl Job {
     }
 
     // lab: 1
-    /// Records that a worker has finished `task`. The report may be late, or the second one.
+    /// Marks `task` as `Done`, because a worker has reported it. The report may be late, or the
+    /// second one.
     fn record_report(&mut self, task: Task) {
         // The report counts even if the task has timed out and another worker has it now, because
         // both workers write the same files.
@@ -127,7 +128,7 @@ impl Job {
     }
 
     // lab: 1
-    /// Returns whether a task in this state has been running for `self.timeout` or longer.
+    /// Returns whether a task in this state has been running for `self.timeout` or longer at `now`.
     fn has_timed_out(&self, state: TaskState, now: Instant) -> bool {
         // A dead worker and a slow one look the same, so both lose their task (§3.3). No timer is
         // needed, because the timeout only matters when another worker asks.
@@ -160,7 +161,10 @@ fn note_call(journal: &Journal, request: &Request, reply: &Reply) {
 }
 
 #[cfg(test)]
-mod tests {
+mod tests;
+
+#[cfg(test)]
+mod reference_tests {
     use super::*;
 
     const MAP: Task = Task::Map(0);

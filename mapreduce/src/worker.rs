@@ -14,7 +14,8 @@ type Pairs = Vec<(String, String)>;
 
 // lab: 1
 /// Sends a `Request` with `rpc::call`, does what the `Reply` says, and repeats that until the job
-/// is done or no coordinator answers. `run_map` and `run_reduce` run the tasks.
+/// is done or no coordinator answers. `run_map` and `run_reduce` run the tasks, and the next
+/// request reports each as `finished`.
 ///
 /// # Errors
 /// Fails if a file cannot be read or written. To the coordinator this looks like a crash, so it
@@ -54,7 +55,7 @@ fn run_map(app: &dyn Application, map: u32, file: &str, reduces: u32) -> Result<
 }
 
 // lab: 1
-/// Divides the pairs of map task `map` among the reduce tasks by the `ihash` of their key. Writes
+/// Divides the pairs of map task `map` among the reduce tasks by `ihash(key) % reduces`. Writes
 /// each task's pairs to the file with its `intermediate_name`, with `write_atomically`.
 fn write_partitions(map: u32, pairs: Pairs, reduces: u32) -> Result<()> {
     let mut partitions = vec![Pairs::new(); reduces as usize];
@@ -127,3 +128,6 @@ pub fn ihash(key: &str) -> u32 {
     let fold = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     key.bytes().fold(0x811c_9dc5, fold) & 0x7fff_ffff
 }
+
+#[cfg(test)]
+mod tests;
