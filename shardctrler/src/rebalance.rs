@@ -40,3 +40,6 @@ fn quotas(shards: &[Gid; N_SHARDS], groups: &[Gid]) -> BTreeMap<Gid, usize> {
     let due = |place: usize| N_SHARDS / groups.len() + usize::from(place < N_SHARDS % groups.len());
     largest_first.into_iter().enumerate().map(|(place, gid)| (gid, due(place))).collect()
 }
+
+#[cfg(test)]
+mod tests;

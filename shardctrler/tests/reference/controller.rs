@@ -30,63 +30,11 @@ fn controller_with_two_groups() -> ShardCtrler {
     ctrler
 }
 
-#[track_caller]
-fn check_refused(command: Command, wanted: Refusal) {
-    let mut ctrler = controller_with_two_groups();
-    let before = ctrler.clone();
-    assert_eq!(ctrler.apply(command), Err(wanted));
-    assert_eq!(ctrler, before, "a refused command changes nothing");
-}
-
 #[test]
 fn configuration_0_has_no_groups() {
     let mut ctrler = ShardCtrler::default();
     let zero = newest_config(&mut ctrler);
     assert_eq!(zero, Config { num: 0, shards: [NO_GROUP; N_SHARDS], groups: BTreeMap::new() });
-}
-
-#[test]
-fn a_group_cannot_join_twice() {
-    check_refused(join_command(&[2]), Refusal::Present(2));
-    check_refused(join_command(&[1, 3]), Refusal::Present(1));
-}
-
-#[test]
-fn an_absent_group_cannot_leave_nor_get_a_shard() {
-    check_refused(leave_command(&[3]), Refusal::Absent(3));
-    check_refused(leave_command(&[1, 3]), Refusal::Absent(3));
-    check_refused(Command::Move { shard: 0, gid: 3 }, Refusal::Absent(3));
-}
-
-#[test]
-fn a_leave_cannot_list_a_group_twice() {
-    check_refused(leave_command(&[1, 1]), Refusal::Absent(1));
-}
-
-#[test]
-fn gid_0_is_rejected() {
-    check_refused(join_command(&[0]), Refusal::NoGroup);
-    check_refused(join_command(&[0, 3]), Refusal::NoGroup);
-    check_refused(leave_command(&[0]), Refusal::NoGroup);
-    check_refused(Command::Move { shard: 0, gid: 0 }, Refusal::NoGroup);
-}
-
-#[test]
-fn a_move_of_a_nonexistent_shard_is_rejected() {
-    check_refused(Command::Move { shard: N_SHARDS, gid: 1 }, Refusal::NoSuchShard(N_SHARDS));
-    check_refused(Command::Move { shard: usize::MAX, gid: 1 }, Refusal::NoSuchShard(usize::MAX));
-}
-
-#[test]
-fn a_group_must_have_servers() {
-    let servers = BTreeMap::from([(3, vec!["3a".to_owned()]), (4, Vec::new())]);
-    check_refused(Command::Join { servers }, Refusal::NoServers(4));
-}
-
-#[test]
-fn a_join_or_leave_needs_at_least_one_group() {
-    check_refused(join_command(&[]), Refusal::Nothing);
-    check_refused(leave_command(&[]), Refusal::Nothing);
 }
 
 #[test]
@@ -102,14 +50,6 @@ fn a_move_changes_one_shard_and_the_next_join_rebalances() {
     let joined = ctrler.apply(join_command(&[3])).expect("a new group");
     let count = |gid| joined.shards.iter().filter(|&&owner| owner == gid).count();
     assert_eq!([count(1), count(2), count(3)], [4, 3, 3]);
-}
-
-#[test]
-fn when_the_last_group_leaves_no_shard_has_an_owner() {
-    let mut ctrler = controller_with_two_groups();
-    ctrler.apply(leave_command(&[1])).expect("group 1 is there");
-    let empty = ctrler.apply(leave_command(&[2])).expect("group 2 is there");
-    assert_eq!(empty, Config { num: 3, ..Config::default() });
 }
 
 #[test]
