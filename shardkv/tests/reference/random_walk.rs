@@ -4,15 +4,14 @@
 //! happen next, including the redelivery of old messages, and then lets all transfers finish. Any
 //! run with a real network and real logs corresponds to such a walk.
 
-mod groups;
-
 use std::collections::BTreeMap;
 
-use groups::{KEYS, append_command, config, get, pull_reply, serves};
 use kvraft::StateMachine;
 use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 use shardctrler::{Config, N_SHARDS};
 use shardkv::{Command, HandOver, Output, ShardKv, Status};
+
+use crate::groups::{KEYS, append_command, config, get, pull_reply, serves};
 
 /// The number of random walks. Each walk is one simulation with its own seed.
 const GROUP_COUNT: usize = 3;

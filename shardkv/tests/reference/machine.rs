@@ -1,11 +1,10 @@
 //! Tests the effect of each command on a group's state machine, with one rule per test.
 
-mod groups;
-
-use groups::{KEYS, append_command, config, get, pull_reply, serves};
 use kvraft::StateMachine;
 use labgob::Decoder;
 use shardkv::{Command, HandOver, Output, ShardKv, Status};
+
+use crate::groups::{KEYS, append_command, config, get, pull_reply, serves};
 
 const KEY: &str = KEYS[0];
 const GID_A: u64 = 100;
