@@ -101,6 +101,7 @@ pub struct WrongGroup;
 
 // lab: 4B
 /// Returns a server's reply if it holds for its whole group, and `None` to try another server.
+/// A value and `WrongGroup` hold for the whole group.
 pub fn answer_of_group(reply: Result<String, Refusal>) -> Option<Result<String, WrongGroup>> {
     match reply {
         Ok(value) => Some(Ok(value)),

@@ -77,6 +77,7 @@ impl ShardKvService for ShardKvServer {
 
     // lab: 4B
     /// Returns the data of a departing shard to the destination group. `SHARD` encodes it.
+    /// Refuses unless this server has the frozen data of that very transfer.
     async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
         self.shared.check_config_reached(id.num)?;
         let contents = self.rsm.inspect(|group| group.departing_shard(id));

@@ -636,7 +636,7 @@ if let Some(arrival) = self.arrivals.get_mut(&id) {
         section: "changes-can-follow-each-other-quickly",
         writes: &[],
         revises: &[function("machine.rs", "reconfigure"), function("machine.rs", "install")],
-        given: &["Departure::Expected"],
+        given: &["Departure::Expected", "Status::Parked"],
     },
     Guide {
         step: "4B",
