@@ -13,8 +13,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shard-clerk-finds-owner",
                 purpose: Purpose::Progress,
-                statement: "A clerk asks the controller until its key has an owner, and that group \
-                            executes the request.",
+                statement: "A clerk asks the controller until its key has an owner, and then calls \
+                            that group.",
                 tests: &["TestOneGroup4B"],
             },
             Rule {

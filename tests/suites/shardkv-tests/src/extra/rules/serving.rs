@@ -33,6 +33,7 @@ async fn one_group_4b(sim: Sim) {
     let cfg = Config::new(&sim, Settings::new(Reliable).with_groups(1)).begin_with_test_title();
     let (story, mut client) = (Story::new(&sim), cfg.make_client());
     story.complete("A Query", cfg.query_newest_config()).await;
+    let calls = cfg.shared.ends.watch(vec![client.name().into()], cfg.group(A).server_names());
     let put = tokio::spawn(async move {
         client.put(KEYS[0], OLD).await;
         client
@@ -42,8 +43,11 @@ async fn one_group_4b(sim: Sim) {
     story.complete("The first Join", cfg.join(&[A])).await;
     let has_leader = wait_until(PATIENCE, &|| cfg.leader(A).is_some()).await;
     story.check(has_leader, format!("The only group had no leader for {PATIENCE:?}."));
-    let _judging = sim.judge_rule();
+    let has_called = wait_until(PATIENCE, &|| calls.counts().sent > 0).await;
+    // Once the clerk has called the group, a failure may be the group's fault, so the guard ends.
+    let judging = Some(sim.judge_rule()).filter(|_| !has_called);
     let put = story.complete("A Put that started just before the first group joined", put).await;
+    drop(judging);
     let mut client = put.expect("the clerk does not panic");
     for key in KEYS {
         story.complete(&format!("Put({key})"), client.put(key, key)).await;
