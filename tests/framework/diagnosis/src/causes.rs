@@ -422,8 +422,9 @@ causes! {
     shard_not_committed(shard, gid), Waiting =>
         "a message with the data of shard {shard} reached group {gid}, but that data is not \
          found in the group's committed entries for this move",
-        "A transfer is done only when the new owner has committed the shard. Until then it must \
-         be repeated, even after a restart or a change of leader.";
+        "A transfer is done only when the new owner has committed the shard. Until then the old \
+         owner must not delete it, and the transfer must be repeated, even after a restart or a \
+         change of leader.";
 
     // A call waits for a controller's move.
     controller_ignores_completion(gid), Waiting =>

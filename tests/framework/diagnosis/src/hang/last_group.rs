@@ -1,9 +1,12 @@
 //! Diagnoses a group that others wait for, but that waits for no other group itself.
 
-use trace::{Message, gid_of};
+use trace::{Message, Name, gid_of};
 
 use super::{GroupWait, HangInvestigation, InvestigationResult, WaitKind, first_server_name};
-use crate::{Line, causes, evidence::snapshot_name};
+use crate::{
+    Line, causes,
+    evidence::{shorten_and_quote, snapshot_name},
+};
 
 impl HangInvestigation<'_> {
     /// Diagnoses the group at the end of the chain, which waits for no other group.
@@ -144,10 +147,15 @@ impl HangInvestigation<'_> {
         let Some(last) = last.filter(|last| last.sent > self.recently.event) else {
             return self.diagnose_stopped_polling(gid, num, last, has_transfers);
         };
+        // The caller's ID and serial number would leave no room for the number that it asks for.
+        let says = evidence.trace.events[last.sent].text(Name::Says).unwrap_or_default();
+        let is_identity =
+            |field: &&str| field.starts_with("client=") || field.starts_with("serial=");
+        let fields = Vec::from_iter(says.split(' ').filter(|field| !is_identity(field))).join(" ");
         self.add_final_state_evidence(format!(
             "{} keeps sending {} to the controller",
             last.from,
-            self.format_request(last)
+            shorten_and_quote(&format!("{} {fields}", last.method))
         ));
         if let Some(end) = self.diagnose_stalled_raft(last.to) {
             return end;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use trace::gid_of;
+use trace::{Message, gid_of};
 
 use super::{HangInvestigation, InvestigationResult, ShardData, first_server_name};
-use crate::{causes, contents::InterGroupMessage};
+use crate::{Moment, causes, contents::InterGroupMessage};
 
 impl<'e> HangInvestigation<'e> {
     /// Returns the data that should reach group `gid` with a shard in configuration `num`.
@@ -89,6 +89,24 @@ impl<'e> HangInvestigation<'e> {
         self.incoming_messages(gid, num).filter(move |transfer| data.is_in(&transfer.bytes))
     }
 
+    /// Adds a line about the first request of a new kind that group `gid` has delivered to `source`
+    /// after a shard's data arrived. In a design that pulls, this is the request for a deletion.
+    fn describe_next_step(&mut self, gid: u64, source: u64, arrival: Moment) {
+        let evidence = self.evidence;
+        let requests =
+            evidence.messages.list.iter().filter(|message| {
+                [message.from, message.to].map(gid_of) == [Some(gid), Some(source)]
+            });
+        let (earlier, later): (Vec<&Message<'_>>, Vec<_>) =
+            requests.partition(|it| it.sent < arrival.event);
+        let is_new = |method| earlier.iter().all(|other| other.method != method);
+        if let Some(next) = later.iter().find(|it| it.delivered.is_some() && is_new(it.method)) {
+            let request = self.format_request(next);
+            let text = format!("{} then sends {request} to group {source}", next.from);
+            self.findings.add_line(evidence.moment_of_event(next.sent), text);
+        }
+    }
+
     /// Checks whether a shard's data reached the group, which never committed it.
     pub(super) fn diagnose_ignored_transfer(
         &mut self,
@@ -126,6 +144,7 @@ impl<'e> HangInvestigation<'e> {
         }
         self.findings
             .add_line(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
+        self.describe_next_step(gid, source, *at);
         let logged = self.evidence.logged_configurations(to);
         let taken = logged.iter().find(|(logged, _)| *logged == num);
         if let Some((_, entry)) = taken {

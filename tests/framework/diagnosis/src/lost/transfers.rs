@@ -439,7 +439,11 @@ impl<'e> LostWrite<'e> {
             return self
                 .diagnose_loss_in_snapshots(entry, observer, findings)
                 .or_else(|| self.diagnose_acknowledgement_after_rejection(findings))
-                .or_else(|| self.diagnose_write_before_shard_arrival(observer.1, findings));
+                .or_else(|| self.diagnose_write_before_shard_arrival(observer.1, findings))
+                .or_else(|| {
+                    self.describe_repeated_configuration(entry, observer.1, findings);
+                    None
+                });
         }
         let stale = stale?;
         let restores = evidence.snapshot_restores(observer.0);
@@ -471,6 +475,25 @@ impl<'e> LostWrite<'e> {
             evidence.describe_entry(first, &format!("a copy of shard {shard}")),
         );
         Some(causes::shard_installed_twice(group, shard))
+    }
+
+    /// Adds a line if the group has committed a configuration for a second time between `entry` and
+    /// `until`. That proves no cause, because a correct group ignores such an entry.
+    fn describe_repeated_configuration(
+        &self,
+        entry: &Entry<'_>,
+        until: Moment,
+        findings: &mut Findings,
+    ) {
+        let logged = self.evidence.logged_configurations(entry.server);
+        let repeated = logged.iter().find(|(num, again)| {
+            (entry.at..until).contains(&again.at)
+                && logged.iter().any(|(first, other)| first == num && other.index < again.index)
+        });
+        if let Some((num, again)) = repeated {
+            let what = format!("configuration {num} again");
+            findings.add_line(again.at, self.evidence.describe_entry(again, &what));
+        }
     }
 
     /// Checks whether the write was committed before the first message from the shard's old owner,

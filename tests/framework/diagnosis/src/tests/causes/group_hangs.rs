@@ -69,11 +69,14 @@ fn ignored_shards() -> Runs {
         run.add_configuration(2, 101, LEADERS).add_message(OLD, NEW, shard).end_with_hang(NEW)
     };
     let shard = encode_state("first", true);
+    let mut deleting = moving_run(LEADERS);
+    deleting.add_message(OLD, NEW, &shard).exchange(NEW, OLD, "Deleted");
     vec![
         ("transfer_not_attempted", early(lab_4b_run(), &shard)),
         ("shard_not_committed", in_time(lab_4b_run(), &shard)),
         (NO_CAUSE, early(empty_lab_4b_run(), b"no keys")),
         (NO_CAUSE, in_time(empty_lab_4b_run(), b"no keys")),
+        ("shard_not_committed", deleting.end_with_hang(NEW)),
     ]
 }
 
