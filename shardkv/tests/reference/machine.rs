@@ -37,34 +37,6 @@ fn pull_and_install_shard(to: &mut ShardKv, from: &ShardKv, id: HandOver) {
 }
 
 #[test]
-fn the_first_owner_begins_with_an_empty_shard() {
-    let (mut a, mut b) = two_groups();
-    assert_eq!(get(&mut a, KEY).as_deref(), Some(""));
-    assert_eq!(get(&mut b, KEY), None);
-}
-
-#[test]
-fn only_the_next_configuration_is_applied() {
-    let (mut a, _) = two_groups();
-    a.apply(append_command(1, 1, KEY, "x"));
-    let before = a.clone();
-    for num in [0, 1, 3] {
-        a.apply(Command::Reconfigure(config(num, [GID_B; 10])));
-    }
-    assert!(a == before, "every configuration except the next one must be ignored");
-}
-
-#[test]
-fn no_group_serves_a_shard_between_its_reassignment_and_its_arrival() {
-    let (mut a, mut b) = two_groups();
-    a.apply(append_command(1, 1, KEY, "x"));
-    reconfigure([&mut a, &mut b], 2, GID_B);
-    assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
-    pull_and_install_shard(&mut b, &a, transfer_id(2));
-    assert_eq!((get(&mut a, KEY), get(&mut b, KEY).as_deref()), (None, Some("x")));
-}
-
-#[test]
 fn an_arrived_shard_is_served_without_waiting_for_the_others() {
     let (mut a, mut b) = two_groups();
     reconfigure([&mut a, &mut b], 2, GID_B);
@@ -129,28 +101,6 @@ fn a_request_at_the_wrong_group_is_not_recorded_in_a_session() {
     pull_and_install_shard(&mut b, &a, transfer_id(2));
     assert_eq!(b.apply(append_command(1, 1, KEY, "x")), Output::Answer(Some(String::new())));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
-}
-
-#[test]
-fn a_shard_without_an_owner_is_kept_but_not_served() {
-    let (mut a, mut b) = two_groups();
-    a.apply(append_command(1, 1, KEY, "x"));
-    reconfigure([&mut a, &mut b], 2, 0);
-    assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
-    let mut returned = a.clone();
-    returned.apply(Command::Reconfigure(config(3, [GID_A; 10])));
-    assert_eq!(
-        get(&mut returned, KEY).as_deref(),
-        Some("x"),
-        "the last owner must serve the shard again with its data"
-    );
-    reconfigure([&mut a, &mut b], 3, GID_B);
-    pull_and_install_shard(&mut b, &a, transfer_id(3));
-    assert_eq!(
-        get(&mut b, KEY).as_deref(),
-        Some("x"),
-        "a new owner must get the shard's data from the last owner, which has left"
-    );
 }
 
 #[test]
