@@ -86,8 +86,8 @@ fn the_next_configuration_is_stored() {
 }
 
 // milestone: 4B a-group-serves-only-its-own-shards: reconfigure
-/// A group serves a shard only while its configuration assigns the shard to it. The first owner
-/// starts with an empty shard, and a shard that stays keeps its data.
+/// A group serves only the shards that it owns, which start empty at their first owner and keep
+/// their data while they stay.
 #[test]
 fn a_configuration_decides_which_shards_are_served() {
     let served = |group: &ShardKv| Some(status(group, 3)).filter(|it| it.starts_with("Serving"));
@@ -123,7 +123,7 @@ fn a_lost_shard_is_frozen() {
     let group = first_owner_after(&[B]);
     assert_eq!(departures(&group), [(transfer(2), "Ready(x)".into())], "departures");
     assert_eq!(status(&group, 3), "Absent", "the status of shard 3");
-    assert_eq!(Vec::from_iter(group.arrivals.keys()), [&transfer(2); 0], "arrivals");
+    assert_eq!(group.arrivals.len(), 0, "the number of arrivals");
 }
 
 // milestone: 4B a-shard-moves-with-its-data: reconfigure
@@ -209,7 +209,11 @@ fn finish_transfers(owners: &[Gid]) -> [ShardKv; 3] {
             }
             for (&id, arrival) in &group.arrivals {
                 let is_served = matches!(group.shards[id.shard], Status::Serving(_));
-                assert_eq!(is_served && !arrival.installed, false, "is served before {id:?}");
+                assert_eq!(
+                    is_served && !arrival.installed,
+                    false,
+                    "whether {id:?} is served early"
+                );
                 steps.push((arrival.installed, id, to));
             }
         }

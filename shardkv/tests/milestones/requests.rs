@@ -18,8 +18,7 @@ async fn in_time<T>(call: impl Future<Output = T>) -> Option<T> {
 }
 
 // milestone: 4B one-group-serves-all-shards: answer_of_group
-/// A value and `WrongGroup` hold for the whole group. After `WrongLeader`, the clerk tries another
-/// server.
+/// A value and `WrongGroup` hold for the whole group, but `WrongLeader` only for one server.
 #[test]
 fn a_reply_holds_for_the_group_or_for_one_server() {
     for (reply, expected) in [
@@ -49,8 +48,8 @@ fn an_output_becomes_a_reply() {
 }
 
 // milestone: 4B one-group-serves-all-shards: send_until_answered, answer_of_group
-/// The clerk retries until the key's owner answers. Every attempt has the same serial number, or
-/// a write could be executed more than once.
+/// The clerk retries until the owner answers, with the same serial number so that no write is
+/// executed more than once.
 #[tokio::test(start_paused = true)]
 async fn every_attempt_sends_the_same_request() {
     println!(

@@ -43,8 +43,8 @@ async fn first_steps(fakes: &Fakes, count: usize) -> Vec<String> {
 }
 
 // milestone: 4B a-shard-moves-with-its-data: move_shards
-/// The leader pulls an arriving shard until the source sends it, and submits that data as an
-/// `Install`. Nothing is deleted before that.
+/// The leader pulls an arriving shard until the source sends it, and commits that data as an
+/// `Install` before anything is deleted.
 #[tokio::test(start_paused = true)]
 async fn an_arriving_shard_is_pulled_and_installed() {
     for refusals in [0, 3] {
@@ -65,8 +65,8 @@ async fn a_failed_install_is_retried() {
 }
 
 // milestone: 4B the-old-owner-deletes-its-copy: move_shards
-/// After the install, the leader asks the source to delete its copy until it confirms, and only
-/// then submits `Settle`. A new leader does so too.
+/// Once a shard is installed, any leader asks the source to delete its copy until it confirms, and
+/// only then submits `Settle`.
 #[tokio::test(start_paused = true)]
 async fn an_installed_shard_is_deleted_and_settled() {
     for failures in [&[][..], &[STEPS[2]; 3], &[STEPS[3]]] {
