@@ -75,19 +75,16 @@ fn replies_to_one_worker(mut job: Job) -> impl Iterator<Item = Reply> {
     })
 }
 
-// milestone: 1 hand-out-a-task: assign
+// milestone: 1 hand-out-a-task: assign, may_start, has_timed_out
 /// An idle map task is chosen.
 #[test]
 fn an_idle_map_task_is_assigned() {
     println!("input: a new job with one map task and one reduce task");
     let mut job = job_with(&[Idle], &[Idle]);
-    // If `may_start` is wrong, its own test fails instead.
-    if job.may_start(Map(0)) {
-        assert_eq!(assign_map(&mut job), Some(Map(0)), "the chosen task");
-    }
+    assert_eq!(assign_map(&mut job), Some(Map(0)), "the chosen task");
 }
 
-// milestone: 1 hand-out-a-task: handle, assign
+// milestone: 1 hand-out-a-task: handle, assign, may_start, has_timed_out
 /// The reply for a map task contains the name of its input file.
 #[test]
 fn the_first_worker_gets_an_input_file() {
@@ -112,7 +109,7 @@ fn a_report_finishes_its_task() {
     assert_eq!(states, [Running, Done, Idle].map(Some), "the states of the map tasks");
 }
 
-// milestone: 1 map-every-file: assign, record_report
+// milestone: 1 map-every-file: assign, record_report, may_start, has_timed_out
 /// An idle map task is chosen, and never a finished one.
 #[test]
 fn a_finished_map_task_is_not_assigned() {
@@ -121,7 +118,7 @@ fn a_finished_map_task_is_not_assigned() {
     assert_eq!(assign_map(&mut job), Some(Map(1)), "the chosen task");
 }
 
-// milestone: 1 map-every-file: handle, assign, record_report
+// milestone: 1 map-every-file: handle, assign, record_report, may_start, has_timed_out
 /// The report in a request is recorded.
 #[test]
 fn a_request_reports_a_task() {
@@ -131,7 +128,7 @@ fn a_request_reports_a_task() {
     assert_eq!(status_of(&job, Map(0)), Some(Done), "the state of Map(0)");
 }
 
-// milestone: 1 map-every-file: handle, assign, record_report
+// milestone: 1 map-every-file: handle, assign, record_report, may_start, has_timed_out
 /// Each map task is handed out once, with its own number and file.
 #[test]
 fn one_worker_gets_every_file() {
@@ -163,7 +160,7 @@ fn the_last_report_ends_the_job() {
     }
 }
 
-// milestone: 1 reduce-and-finish: handle, assign, record_report
+// milestone: 1 reduce-and-finish: handle, assign, record_report, may_start, has_timed_out
 /// Every task is handed out, with the number of tasks in the other phase.
 #[test]
 fn a_reply_contains_the_size_of_the_other_phase() {
@@ -181,7 +178,7 @@ fn a_reply_contains_the_size_of_the_other_phase() {
     assert_eq!(reduce_tasks, [(0, 2), (1, 2), (2, 2)], "(number, maps) in each Reply::Reduce");
 }
 
-// milestone: 1 reduce-and-finish: handle, is_done, assign, record_report
+// milestone: 1 reduce-and-finish: handle, is_done, assign, record_report, may_start, has_timed_out
 /// A worker is told to exit when the job is done.
 #[test]
 fn the_last_report_is_answered_with_exit() {
@@ -209,7 +206,7 @@ fn a_reduce_task_waits_for_every_map_task() {
     }
 }
 
-// milestone: 1 share-the-work: assign, may_start
+// milestone: 1 share-the-work: assign, may_start, has_timed_out
 /// A chosen map task is running, so it is not chosen again, and no reduce task may start yet.
 #[test]
 fn each_map_task_gets_one_worker() {
@@ -220,7 +217,7 @@ fn each_map_task_gets_one_worker() {
     assert_eq!(tasks, [Some(Map(0)), Some(Map(1)), None], "the chosen tasks");
 }
 
-// milestone: 1 share-the-work: handle, assign, may_start
+// milestone: 1 share-the-work: handle, assign, may_start, has_timed_out
 /// A worker is told to wait if there is no task for it and the job is not done.
 #[test]
 fn a_worker_without_a_task_waits() {
@@ -269,14 +266,14 @@ fn check_reassignments(times: u32) {
     }
 }
 
-// milestone: 1 reassign-a-task: assign, has_timed_out
+// milestone: 1 reassign-a-task: assign, has_timed_out, may_start
 /// A map or reduce task that has timed out is chosen again.
 #[test]
 fn a_task_that_has_timed_out_is_reassigned() {
     check_reassignments(1);
 }
 
-// milestone: 1 the-official-tests: assign, has_timed_out
+// milestone: 1 the-official-tests: assign, has_timed_out, may_start
 /// A task is chosen again each time that it has timed out.
 #[test]
 fn reassignments_have_no_limit() {

@@ -1,26 +1,20 @@
-//! The unit tests of the milestones, for the worker.
+//! The unit tests of the milestones, for the worker. `work` needs a coordinator, so the tests of
+//! whole jobs check it.
 
 use std::{
     collections::BTreeMap,
     env, fs, io,
-    panic::{self, AssertUnwindSafe},
     path::PathBuf,
-    process::{Command, Stdio},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    thread,
-    time::{Duration, Instant},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use tempfile::TempDir;
 
 use super::{
-    Pairs, ihash, intermediate_name, output_name, read_partitions, run_map, run_reduce, work,
+    Pairs, ihash, intermediate_name, output_name, read_partitions, run_map, run_reduce,
     write_atomically, write_partitions,
 };
-use crate::{Application, Emit, Reply, Request, SOCKET, Task, Values, rpc};
-
-/// The environment variable that is set in the child process that runs `work`.
-const IS_WORKER: &str = "MR_UNIT_TEST_WORKER";
+use crate::{Application, Emit, Values};
 
 /// Makes an empty folder the working directory, until it is dropped. All threads share the working
 /// directory, so the tests take turns.
@@ -102,108 +96,49 @@ fn output_lines(reduce: u32) -> Option<Vec<String>> {
     Some(lines)
 }
 
-/// Runs `work` against a coordinator that gives these replies, and returns the report in each
-/// request. Returns `None` if the worker is too slow, so that the tests of whole jobs decide.
-///
-/// `work` may exit its process or never return, so it runs in a child process, which executes the
-/// test named `test` again.
-fn reports_of_work(test: &str, replies: Vec<Reply>) -> Option<Vec<Option<Task>>> {
-    if env::var_os(IS_WORKER).is_some() {
-        work(&Index::default()).ok();
-        return None;
-    }
-    let requests = replies.len() + 1;
-    let script = Arc::new(Mutex::new((replies.into_iter(), Vec::new())));
-    let shared = Arc::clone(&script);
-    let answer = move |request: Request| {
-        let (replies, reports) = &mut *shared.lock().expect("no handler panics");
-        reports.push(request.finished);
-        replies.next().unwrap_or(Reply::Exit)
-    };
-    rpc::serve(SOCKET, answer).ok()?;
-    let mut command = Command::new(env::current_exe().ok()?);
-    command.args(["--exact", &format!("worker::tests::{test}")]).env(IS_WORKER, "1");
-    let mut worker = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
-    let deadline = Instant::now() + Duration::from_millis(400);
-    let reports = loop {
-        let has_exited = matches!(worker.try_wait(), Ok(Some(_)));
-        let reports = script.lock().expect("no handler panics").1.clone();
-        if has_exited || reports.len() >= requests {
-            break Some(reports.into_iter().take(requests).collect());
-        } else if Instant::now() > deadline {
-            break None;
-        }
-        thread::sleep(Duration::from_millis(1));
-    };
-    worker.kill().and_then(|()| worker.wait()).ok();
-    reports
+/// Enters an empty folder, and creates the input file `in`.
+fn enter_with_input(contents: &str) -> WorkingDirectory {
+    let directory = WorkingDirectory::enter();
+    fs::write("in", contents).expect("the input file can be written");
+    directory
 }
 
-/// Creates the input file `in`. A worker's child process uses the folder of its parent instead.
-fn enter_with_input(contents: &str) -> Option<WorkingDirectory> {
-    env::var_os(IS_WORKER).is_none().then(|| {
-        let directory = WorkingDirectory::enter();
-        fs::write("in", contents).expect("the input file can be written");
-        directory
-    })
-}
-
-// milestone: 1 hand-out-a-task: run_map
+// milestone: 1 hand-out-a-task: run_map, write_partitions, write_atomically
 /// A map task calls the application's `map` once, on the contents of its file.
 #[test]
 fn a_map_task_calls_map() {
     println!("input: the file \"in\" contains \"a b\"");
     let _directory = enter_with_input("a b");
     let app = Index::default();
-    let result = panic::catch_unwind(AssertUnwindSafe(|| run_map(&app, 0, "in", 2)));
+    succeeds("run_map", run_map(&app, 0, "in", 2));
     let mapped = app.mapped.into_inner().expect("the lock is not poisoned");
-    // A failure after `map` may come from `write_partitions`, which has its own test.
-    if mapped.is_empty() {
-        succeeds("run_map", result.unwrap_or_else(|panic| panic::resume_unwind(panic)));
-    }
     assert_eq!(mapped, ["a b"], "the contents in each call of `map`");
 }
 
-// milestone: 1 map-every-file: work, run_map
-/// A worker reports a finished map task with its next request.
-#[test]
-fn a_worker_reports_its_map_tasks() {
-    println!("input: the coordinator replies with map task 1, and then with map task 0");
-    let _directory = enter_with_input("");
-    let replies = [1, 0].map(|number| Reply::Map { number, file: "in".into(), reduces: 2 });
-    if let Some(reports) = reports_of_work("a_worker_reports_its_map_tasks", replies.into()) {
-        let expected = [None, Some(Task::Map(1)), Some(Task::Map(0))];
-        assert_eq!(reports, expected, "`finished` in each request");
-    }
-}
-
-// milestone: 1 reduce-and-finish: write_partitions
+// milestone: 1 reduce-and-finish: write_partitions, write_atomically
 /// A pair goes to the intermediate file of the reduce task `ihash(key) % reduces`, and to no other.
 #[test]
 fn a_pair_goes_to_the_file_of_its_key() {
     // The encoding is yours, so the files are compared with those of a task without pairs.
-    let files_after = |pairs| -> Option<BTreeMap<String, Option<Vec<u8>>>> {
+    let files_after = |pairs| -> BTreeMap<String, Option<Vec<u8>>> {
         let _directory = WorkingDirectory::enter();
-        // If `write_atomically` is wrong, its own test fails instead.
-        panic::catch_unwind(|| write_atomically("probe", b"x")).ok()?.ok()?;
-        fs::read("probe").ok().filter(|contents| contents == b"x")?;
         succeeds("write_partitions", write_partitions(4, pairs, 3));
         let names = (0..3).map(|reduce| intermediate_name(4, reduce));
-        Some(names.map(|name| (name.clone(), fs::read(name).ok())).collect())
+        names.map(|name| (name.clone(), fs::read(name).ok())).collect()
     };
     println!("input: map task 4 has no pairs, and there are 3 reduce tasks");
-    let Some(empty) = files_after(Pairs::new()) else { return };
+    let empty = files_after(Pairs::new());
     for key in ["a", "b", "c", "d", "e", "f", "g"] {
         let reduce = ihash(key) % 3;
         println!("input: map task 4 has one pair, and ihash({key:?}) % 3 reduce tasks = {reduce}");
-        let Some(mut files) = files_after(pairs(&[(key, "1")])) else { return };
+        let mut files = files_after(pairs(&[(key, "1")]));
         files.retain(|name, contents| *contents != empty[name]);
         let names: Vec<String> = files.into_keys().collect();
         assert_eq!(names, [intermediate_name(4, reduce)], "the files that contain a pair");
     }
 }
 
-// milestone: 1 reduce-and-finish: read_partitions, write_partitions
+// milestone: 1 reduce-and-finish: read_partitions, write_partitions, write_atomically
 /// A reduce task reads all its pairs from every map task, even if some have none for it.
 #[test]
 fn a_reduce_task_reads_from_every_map_task() {
@@ -216,7 +151,7 @@ fn a_reduce_task_reads_from_every_map_task() {
     assert_eq!(sorted_pairs(1, 3), expected, "the pairs, sorted");
 }
 
-// milestone: 1 reduce-and-finish: read_partitions, write_partitions
+// milestone: 1 reduce-and-finish: read_partitions, write_partitions, write_atomically
 /// Pairs are read as they were written, whichever characters they contain.
 #[test]
 fn pairs_may_contain_any_character() {
@@ -227,7 +162,7 @@ fn pairs_may_contain_any_character() {
     assert_eq!(sorted_pairs(0, 1), written, "the pairs, sorted");
 }
 
-// milestone: 1 reduce-and-finish: run_map, write_partitions, read_partitions
+// milestone: 1 reduce-and-finish: run_map, write_partitions, read_partitions, write_atomically
 /// A map task gives `map` the name of its file, and writes every pair that is emitted.
 #[test]
 fn a_map_task_writes_the_emitted_pairs() {
@@ -240,7 +175,7 @@ fn a_map_task_writes_the_emitted_pairs() {
     assert_eq!(written, expected, "the pairs of both reduce tasks");
 }
 
-// milestone: 1 reduce-and-finish: run_reduce, read_partitions, write_partitions
+// milestone: 1 reduce-and-finish: run_reduce, read_partitions, write_partitions, write_atomically
 /// `reduce` gets all values of a key in one call, and each key gets one line `key result`.
 #[test]
 fn a_reduce_task_reduces_all_values_of_each_key() {
@@ -252,7 +187,7 @@ fn a_reduce_task_reduces_all_values_of_each_key() {
     assert_eq!(output_lines(1), expected, "the lines of mr-out-1, sorted");
 }
 
-// milestone: 1 reduce-and-finish: run_reduce, read_partitions, write_partitions
+// milestone: 1 reduce-and-finish: run_reduce, read_partitions, write_partitions, write_atomically
 /// A reduce task without pairs completes, and writes no line.
 #[test]
 fn a_reduce_task_may_have_no_pairs() {
@@ -261,22 +196,6 @@ fn a_reduce_task_may_have_no_pairs() {
     write_maps(&[&[("b", "1")]]);
     succeeds("run_reduce", run_reduce(&Index::default(), 0, 1));
     assert_eq!(output_lines(0).unwrap_or_default(), [""; 0], "the lines of mr-out-0");
-}
-
-// milestone: 1 reduce-and-finish: work, run_map, run_reduce, read_partitions, write_partitions
-/// A worker runs each task that it gets, and reports it with its next request.
-#[test]
-fn a_worker_runs_a_task_of_each_phase() {
-    println!("input: the replies are map task 0, which emits d=in, and then d's reduce task");
-    let _directory = enter_with_input("d");
-    let number = ihash("d") % 5;
-    let map = Reply::Map { number: 0, file: "in".into(), reduces: 5 };
-    let replies = vec![map, Reply::Reduce { number, maps: 1 }];
-    if let Some(reports) = reports_of_work("a_worker_runs_a_task_of_each_phase", replies) {
-        let expected = [None, Some(Task::Map(0)), Some(Task::Reduce(number))];
-        assert_eq!(reports, expected, "`finished` in each request");
-        assert_eq!(output_lines(number), Some(vec!["d in".into()]), "the lines of the output file");
-    }
 }
 
 // milestone: 1 reassign-a-task: write_atomically

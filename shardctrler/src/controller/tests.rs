@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, panic};
 use kvraft::StateMachine;
 
 use super::{Command, NEWEST, Refusal, ShardCtrler};
-use crate::{Config, Gid, N_SHARDS, NO_GROUP, rebalance};
+use crate::{Config, Gid, N_SHARDS, NO_GROUP};
 
 const HALVES: [Gid; N_SHARDS] = [1, 1, 1, 1, 1, 2, 2, 2, 2, 2];
 const TWO_GROUPS: &str = "groups 1 and 2 own five shards each in configuration 2";
@@ -68,24 +68,16 @@ fn a_query_returns_a_configuration() {
     }
 }
 
-// milestone: 4A the-first-group-joins: config_after_join
+// milestone: 4A the-first-group-joins: config_after_join, rebalance
 /// After the first Join, its group owns all shards in configuration 1.
 #[test]
 fn the_first_group_owns_all_shards() {
-    // If `rebalance` is wrong, its own test fails instead.
-    let owners = panic::catch_unwind(|| {
-        let mut shards = [NO_GROUP; N_SHARDS];
-        rebalance(&mut shards, &[1]);
-        shards
-    });
-    if owners.is_ok_and(|owners| owners == [1; N_SHARDS]) {
-        println!("input: group 1, with the server s1, joins configuration 0");
-        let config = check_config(ShardCtrler::default().config_after_join(groups(&[1])), 1, &[1]);
-        assert_eq!(config.shards, [1; N_SHARDS], "the owners");
-    }
+    println!("input: group 1, with the server s1, joins configuration 0");
+    let config = check_config(ShardCtrler::default().config_after_join(groups(&[1])), 1, &[1]);
+    assert_eq!(config.shards, [1; N_SHARDS], "the owners");
 }
 
-// milestone: 4A the-first-group-joins: apply, config_after_join
+// milestone: 4A the-first-group-joins: apply, config_after_join, rebalance
 /// A Join appends the next configuration to the list, and returns it.
 #[test]
 fn a_join_is_stored() {

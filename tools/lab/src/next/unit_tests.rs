@@ -19,6 +19,9 @@ use crate::explaining::source_functions::function_at;
 /// The name with which the learner skips all unit tests of a lab.
 pub(super) const UNIT_TESTS_ID: &str = "unit-tests";
 
+/// The words in the message of a test whose set-up has failed. Its own function is not to blame.
+const SET_UP_WORDS: &str = "sets up this test";
+
 /// The unit tests that the milestones of one lab require.
 pub(super) struct UnitTests {
     root: PathBuf,
@@ -102,7 +105,13 @@ impl UnitTests {
             failures.extend(own().filter(|it| it.unwritten.is_some() || is_new(it)).cloned());
             break;
         }
-        Ok(failures.into_iter().min_by_key(|it| (it.unwritten.is_some(), it.test.functions.len())))
+        Ok(failures.into_iter().min_by_key(|it| {
+            (
+                it.unwritten.is_some(),
+                it.panic.message.contains(SET_UP_WORDS),
+                it.test.functions.len(),
+            )
+        }))
     }
 
     /// Runs the tests of a milestone, unless they have run before.

@@ -9,7 +9,7 @@ use std::{
     sync::OnceLock,
 };
 
-use milestones::{Function, Guide, milestones_of};
+use milestones::{Function, Guide, UnitTest, milestones_of};
 use regex_lite::Regex;
 use run_protocol::course::Edition;
 use staff::handout::{
@@ -158,12 +158,32 @@ fn no_line_of_the_solution_remains() {
     }
 }
 
-/// A handout's unit tests must pass without what its pages call optional.
+/// Every test in a guided lab belongs to a milestone that lists its function, and is in one target.
 #[test]
-fn a_guided_handout_has_no_tests_of_optional_work() {
-    let scope = HandoutScope::guided(Lab::RAFT, None).expect("the lab has a guided handout");
-    let tests = &file_texts(handout_of(scope))[Path::new("raft/tests/milestones/main.rs")];
-    assert!(!tests.contains("flow_control"));
+fn a_guided_lab_has_only_the_unit_tests_of_its_milestones() {
+    for scope in Lab::ALL.into_iter().filter_map(|lab| HandoutScope::guided(lab, None)) {
+        let (lab, mut names, mut folders) = (scope.lab(), BTreeSet::new(), BTreeSet::new());
+        for (path, text) in file_texts(handout_of(scope)) {
+            let Ok(inner) = path.strip_prefix(lab.folder()) else { continue };
+            if !is_rust(path) || inner == Path::new("tests/lab.rs") {
+                continue;
+            }
+            let marked = UnitTest::find_all(&text, lab.course_table_entry());
+            let count = text.matches("#[test]").count() + text.matches("#[tokio::test").count();
+            assert_eq!(marked.len(), count, "the marks and the tests in {}", path.display());
+            for test in marked {
+                let test =
+                    test.unwrap_or_else(|line| panic!("{}:{line}: wrong mark", path.display()));
+                let guide = Guide::of(test.step, test.milestone).expect("the lab is guided");
+                let is_listed =
+                    guide.writes.iter().chain(guide.revises).any(|it| it.is(&test.functions[0]));
+                assert!(is_listed && test.sentence.ends_with('.'), "{test:?}");
+                assert!(names.insert(test.name), "{}: a name is used twice", path.display());
+                folders.insert(inner.iter().next());
+            }
+        }
+        assert_eq!(folders.len(), 1, "{lab}");
+    }
 }
 
 /// Every function with a `// lab:` comment becomes a stub, and no helper remains. The comments are
