@@ -27,7 +27,11 @@ pub(super) fn empty_persister() -> Persister {
 /// Returns how many saves the persister has received and, for a simulated disk, how many of them
 /// are durable.
 pub(super) fn save_counts(persister: &Persister) -> SaveCounts {
-    SaveCounts { saves: persister.saves(), durable: has_disks().then(|| persister.durable_saves()) }
+    SaveCounts {
+        saves: persister.saves(),
+        durable: has_disks().then(|| persister.durable_saves()),
+        is_empty: persister.raft_state_size() == 0,
+    }
 }
 
 /// Counts the Raft state of each save as work. Snapshots are free, because many solutions pass the

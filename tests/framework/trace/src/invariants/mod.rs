@@ -101,11 +101,13 @@ pub struct SaveCounts {
     /// How many of them would survive a power failure. `None` means all, because the storage is in
     /// memory.
     pub durable: Option<u64>,
+    /// Whether the storage contains no Raft state, even if it has observed saves.
+    pub is_empty: bool,
 }
 
 impl From<u64> for SaveCounts {
     fn from(saves: u64) -> Self {
-        SaveCounts { saves, durable: None }
+        SaveCounts { saves, durable: None, is_empty: saves == 0 }
     }
 }
 

@@ -257,9 +257,9 @@ impl PersistenceCheck {
         let (mut support, mut has_saved) =
             (SupportCounts { servers: 0, held: 0, durable: 0, majority: 0 }, false);
         for (server, storage) in group {
-            // Before Lab 2C, servers do not save anything.
+            // Before Lab 2C, servers save nothing. A guided lab's placeholder makes empty saves.
             let seen = (storage.saves)();
-            has_saved |= seen.saves > 0;
+            has_saved |= seen.saves > 0 && !seen.is_empty;
             let is_itself = server == who.server;
             support.servers += 1;
             let was_there = storage.replaced.is_some_and(&holds);

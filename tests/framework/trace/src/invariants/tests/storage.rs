@@ -210,7 +210,7 @@ fn rule_violated_by_election(seen: [SaveCounts; 3]) -> Option<&'static str> {
 
 #[test]
 fn a_save_counts_only_after_it_is_synced() {
-    let on_disk = |durable: u64| SaveCounts { saves: 1, durable: Some(durable) };
+    let on_disk = |durable: u64| SaveCounts { saves: 1, durable: Some(durable), is_empty: false };
     assert_eq!(rule_violated_by_election([on_disk(0), on_disk(1), on_disk(1)]), None);
     assert_eq!(
         rule_violated_by_election([on_disk(0), on_disk(1), on_disk(0)]),
@@ -233,6 +233,7 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
         let storage = |[saves, durable]: &[AtomicU64; 2]| SaveCounts {
             saves: saves.load(Ordering::Relaxed),
             durable: Some(durable.load(Ordering::Relaxed)),
+            is_empty: false,
         };
         let seen = counts.clone();
         invariants.register_storage("0", Arc::new(move || storage(&seen)));
@@ -311,7 +312,7 @@ fn a_server_may_vote_again_only_if_its_first_vote_was_not_durable() {
         let saves = count.clone();
         let seen = move || {
             let saves = saves.load(Ordering::Relaxed);
-            SaveCounts { saves, durable: Some(saves.min(durable)) }
+            SaveCounts { saves, durable: Some(saves.min(durable)), is_empty: false }
         };
         invariants.register_storage("0", Arc::new(seen));
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
@@ -332,7 +333,10 @@ fn a_server_may_vote_again_only_if_its_first_vote_was_not_durable() {
 fn a_disk_may_lose_its_newest_snapshot() {
     let after_a_crash = |durable: Option<u64>| {
         let mut invariants = Invariants::default();
-        invariants.register_storage("0", Arc::new(move || SaveCounts { saves: 1, durable }));
+        invariants.register_storage(
+            "0",
+            Arc::new(move || SaveCounts { saves: 1, durable, is_empty: false }),
+        );
         let taken = |index: u64| {
             event_from_json(&raft_event(
                 ("SNAP", "taken by the service"),
@@ -369,4 +373,19 @@ fn entries_in_a_snapshot_count_towards_a_majority() {
     let more = json!({"index": 2, "entry_term": 4});
     let commit = raft_event(("COMMIT", "by majority"), "0", 4, "leader", 2, "1:4 2:4", more);
     assert_eq!(invariants.observe(&event_from_json(&commit)), None);
+}
+
+#[test]
+fn empty_saves_do_not_show_that_a_solution_has_persistence() {
+    let violated_rule = |is_empty| {
+        let mut invariants = Invariants::default();
+        for server in ["0", "1", "2"] {
+            let counts = SaveCounts { saves: 1, durable: None, is_empty };
+            invariants.register_storage(server, Arc::new(move || counts));
+        }
+        let appended = raft_event(("LOG", "appended"), "1", 4, "follower", 0, "1:4", json!({}));
+        assert_eq!(invariants.observe(&event_from_json(&appended)), None);
+        invariants.observe(&event_from_json(&commit_by_majority_event(1))).map(|it| it.rule)
+    };
+    assert_eq!([true, false].map(violated_rule), [None, PERSISTENCE_RULE]);
 }
