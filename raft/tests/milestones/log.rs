@@ -266,7 +266,7 @@ fn a_vote_needs_a_log_that_is_at_least_as_up_to_date() {
     }
 }
 
-// milestone: 2B catch-up: conflict_with, append_entries
+// milestone: 2B catch-up: conflict_with, append_entries, last_index_of_term_at_most
 /// There is a conflict unless our log has an entry at `prev_log_index` whose
 /// term is `prev_log_term`.
 #[test]
@@ -306,7 +306,7 @@ fn a_rejected_request_only_resets_the_timer() {
     assert_eq!(timer_was_reset(&server), true, "whether the timer is reset");
 }
 
-// milestone: 2B catch-up: back_up_next_index, append_entries_reply, conflict_with, queue_append_entries
+// milestone: 2B catch-up: back_up_next_index, append_entries_reply, conflict_with, queue_append_entries, last_index_of_term_at_most
 /// After each rejection, the leader tries again from an earlier index, until
 /// the logs match.
 #[test]

@@ -174,8 +174,12 @@ fn an_invalid_join_is_rejected() {
         (groups(&[2]), Refusal::Present(2)),
         (groups(&[1, 3]), Refusal::Present(1)),
     ] {
-        println!("input: groups 1 and 2 are present, and {servers:?} join");
-        assert_eq!(two_groups().config_after_join(servers).err(), Some(refusal), "the error");
+        println!("input: groups 1 and 2 are present, and the Join has the groups {servers:?}");
+        assert_eq!(
+            two_groups().config_after_join(servers).err(),
+            Some(refusal),
+            "the refusal, if there is one"
+        );
     }
 }
 
@@ -190,8 +194,12 @@ fn an_invalid_leave_is_rejected() {
         (&[1, 3], Refusal::Absent(3)),
         (&[1, 1], Refusal::Absent(1)),
     ] {
-        println!("input: groups 1 and 2 are present, and {gids:?} leave");
-        assert_eq!(two_groups().config_after_leave(gids).err(), Some(refusal), "the error");
+        println!("input: groups 1 and 2 are present, and the Leave has the gids {gids:?}");
+        assert_eq!(
+            two_groups().config_after_leave(gids).err(),
+            Some(refusal),
+            "the refusal, if there is one"
+        );
     }
 }
 
@@ -206,6 +214,10 @@ fn an_invalid_move_is_rejected() {
         (usize::MAX, 1, Refusal::NoSuchShard(usize::MAX)),
     ] {
         println!("input: groups 1 and 2 are present, and shard {shard} moves to group {gid}");
-        assert_eq!(two_groups().config_after_move(shard, gid).err(), Some(refusal), "the error");
+        assert_eq!(
+            two_groups().config_after_move(shard, gid).err(),
+            Some(refusal),
+            "the refusal, if there is one"
+        );
     }
 }

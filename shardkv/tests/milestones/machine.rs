@@ -290,7 +290,7 @@ fn a_snapshot_is_appended() {
 #[test]
 fn a_snapshot_replaces_the_whole_state() {
     println!("input: a snapshot of a shard that has left and is returning, at a lagging server");
-    let (saved, mut group) = (first_owner_after(&[A, B, A]), first_owner_after(&[A]));
+    let (saved, mut group) = (first_owner_after(&[A, B, A]), first_owner_after(&[B]));
     group.departures.insert(HandOver { shard: 0, num: 2 }, Departure::Expected);
     let mut bytes = Vec::new();
     saved.snapshot(&mut bytes);

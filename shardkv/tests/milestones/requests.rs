@@ -134,7 +134,11 @@ async fn a_deletion_is_confirmed_once_it_is_committed() {
     let delete = |at: usize| in_time(servers[at].clone().delete(context::current(), transfer(2)));
     println!("input: a follower is asked to delete a frozen shard");
     let is_confirmed = delete(1).await == Some(Ok(()));
-    assert_eq!(is_confirmed && is_kept(), false, "whether it confirms, but the shard is kept");
+    assert_eq!(
+        is_confirmed && is_kept(),
+        false,
+        "whether it confirms a deletion that has not happened"
+    );
     for count in ["first", "second"] {
         println!("input: the leader is asked to delete a frozen shard for the {count} time");
         assert_eq!(delete(0).await, Some(Ok(())), "the reply within 20 s");

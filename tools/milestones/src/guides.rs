@@ -47,6 +47,7 @@ pub(crate) const GUIDES: &[Guide] = &[
             function("worker.rs", "run_map"),
             function("worker.rs", "work"),
             function("coordinator.rs", "handle"),
+            function("coordinator.rs", "assign"),
         ],
         given: &[
             "ihash",
