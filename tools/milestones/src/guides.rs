@@ -536,7 +536,7 @@ Ok(())",
             function("controller.rs", "config_after_leave"),
             function("controller.rs", "config_after_move"),
         ],
-        given: &[],
+        given: &["Refusal"],
     },
     Guide {
         step: "4B",

@@ -143,15 +143,14 @@ impl StepProgress {
             }
         }
         // A failed unit test leaves only an attempt. In a last milestone, `make test-PART` may have
-        // refuted the failed attempt of other code since.
-        let has_failed = last.is_some_and(|it| {
-            it.outcome != Outcome::Reached
+        // refuted the attempt of other code since. An unchecked rule leaves an attempt as it was.
+        let is_broken = last.is_some_and(|it| {
+            it.outcome == Outcome::Broken
                 && (Some(it.code) == self.code || !milestone.is_last_of(self.step))
+                && self.mark_of(milestone) == Mark::Reached
         });
-        match all.into_iter().min().unwrap_or(Standing::Passes) {
-            Standing::PassedEarlier if has_failed => Standing::Open,
-            standing => standing,
-        }
+        all.extend(is_broken.then_some(Standing::Open));
+        all.into_iter().min().unwrap_or(Standing::Passes)
     }
 
     /// Returns how a milestone is shown once it does not hold the learner back.

@@ -100,7 +100,8 @@ fn text_of<'a>(function: &Function, source: &'a str) -> Option<(usize, Vec<&'a s
     let is_first = |line: &str| starts.iter().any(|start| line.contains(start));
     let (index, first) = source.lines().enumerate().find(|(_, line)| is_first(line))?;
     let last = format!("{}}}", &first[..first.len() - first.trim_start().len()]);
-    Some((index + 1, source.lines().skip(index).take_while(|line| *line != last).collect()))
+    let lines = source.lines().skip(index).take_while(|line| !line.starts_with(&last));
+    Some((index + 1, lines.take(if first.ends_with('}') { 1 } else { usize::MAX }).collect()))
 }
 
 /// Returns the line of a function's `todo!` or placeholder, if it still has that body.

@@ -149,13 +149,13 @@ const STUDENT_TARGETS: &[Target] = &[
             ("JOBS=1", "how many test runs execute in parallel"),
             ("ARGS=--skip=RULE", "go on without this rule; its milestone stays open"),
             ("ARGS=--skip=unit-tests", "go on without the unit tests of a guided lab"),
-            ("ARGS=--milestone=ANCHOR", "check only the milestone with this anchor, as in 2B/catch-up"),
+            ("ARGS=--milestone=ANCHOR", "check only the rules of one milestone, as in 2B/catch-up"),
             ("ARGS=--all", "try the rules of every milestone, and list the results"),
         ]),
     Target::new("progress", "Show which parts and milestones pass, without running anything"),
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
         .with_variables(TEST_TARGET_VARIABLES),
-    Target::new("test", "Run the cargo tests and the tests of every part, in all labs")
+    Target::new("test", "Run the tests of every part in all labs, then the cargo tests")
         .with_variables(TEST_TARGET_VARIABLES),
     Target::new("watch-PART", "Build and test whenever you save a file, starting with the last failure")
         .with_variables(&[

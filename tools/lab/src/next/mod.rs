@@ -9,7 +9,7 @@
 //! | `runs` | runs their tests on a fixed number of seeds |
 //! | `overlap` | runs tests of real processes together, also across milestones |
 //! | `unit_tests`, `unit_runs` | check the functions of a guided lab, before any simulation |
-//! | `screen`, `failed_check`, `unit_screen`, `status_line` | have the texts |
+//! | `screen`, `failed_check`, `unit_screen`, `status_line` | write the output |
 
 mod check;
 mod failed_check;

@@ -41,7 +41,7 @@ impl Place {
         (self.step.lab().steps().position(|step| step == self.step), self.index)
     }
 
-    /// Returns the lines that name the milestone's functions. There are none unless the lab is guided.
+    /// Returns the lines that name the milestone's functions, if the lab is guided.
     pub(super) fn describe_functions(&self) -> String {
         workspace::describe_functions(
             &workspace::find_root().unwrap_or_default(),

@@ -31,7 +31,8 @@ const LISTED_TICKS_MAX: usize = 4;
 /// Describes the first milestone in `steps` that is not reached. The terminal may show only the
 /// last rows, so those have the new ticks, and the task or the failure.
 pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
-    let then = format!("{}then:   {}", last_notes(checker), make_next(checker, stop.place.step));
+    let command = format!("then:   {}", make_next(checker, stop.place.step));
+    let then = last_notes(checker) + &command;
     match (&stop.cause, stop.outcome) {
         (_, Outcome::NotBegun) => overview(checker, steps, stop) + &new_task(checker, stop, &then),
         (Cause::Run(unmet), _) => {
@@ -39,7 +40,7 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &
         }
         // Unit tests run first, so nothing is known about the other milestones.
         (Cause::UnitTest(failure), _) => {
-            lab_heading(stop.place.step) + &failed_unit_test(checker, stop, failure) + &then
+            lab_heading(stop.place.step) + &failed_unit_test(checker, stop, failure) + &command
         }
     }
 }
@@ -55,7 +56,7 @@ fn overview(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
     text += &checklist(step, index, |milestone| checker.mark_of(step, milestone));
     text += &reuse_note(checker);
     if checker.has_sampled {
-        text += "(Older milestones ran with one new seed. They get all before a part is ticked.)\n";
+        text += "(Older rules ran with one new seed. A part's tick needs all four.)\n";
     }
     // In the open milestone, a situation may fail to come about only because code is missing.
     text += &unchecked_rules(checker, |place| place.step == step && place.index < index);
@@ -73,9 +74,12 @@ fn overview(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
 /// with `then`.
 fn new_task(checker: &Checker, stop: &Stop, then: &str) -> String {
     let place = stop.place;
+    let has_new_part = checker.new_ticks.last().is_some_and(|it| it.place.step != place.step);
+    let part = has_new_part.then(|| format!("Part {}, {}:\n", place.step.name, place.step.title));
     let above = format!(
-        "{}Milestone {} is next. Your task:\n{}\n",
+        "{}{}Milestone {} is next. Your task:\n{}\n",
         new_ticks(checker),
+        part.unwrap_or_default(),
         place.index + 1,
         task(place)
     );
@@ -88,7 +92,7 @@ fn new_task(checker: &Checker, stop: &Stop, then: &str) -> String {
             begin_at(first.as_ref().filter(|_| stop.is_new).unwrap_or(needed))
                 + &skip.unwrap_or_default()
         }
-        Cause::UnitTest(failure) => format!("So far, {}", unit_screen::describe(failure)),
+        Cause::UnitTest(failure) => unit_screen::describe("So far, ", failure),
         Cause::Run(unmet) if task_has_diagnosis(unmet) => {
             failed_check::below_task(&above, unmet, &below)
         }
@@ -138,7 +142,7 @@ fn failed_unit_test(checker: &Checker, stop: &Stop, failure: &UnitFailure) -> St
     let number = place.index + 1;
     [
         format!("\nThe task of milestone {number}:\n{}\n", task(*place)),
-        unit_screen::describe(failure),
+        unit_screen::describe("", failure),
         unit_screen::last_prints(panic),
         format!("test:   {}:{}\nreplay: {command} {}\n", file.display(), test.line, test.name),
         skip_unit_tests(checker, *place),
@@ -291,8 +295,8 @@ fn begin_at(Unwritten { function, file, line, is_todo }: &Unwritten) -> String {
     printed_line(&format!("Begin at the {body}{owner} in {file}:{line}."))
 }
 
-/// Says where a task begins. The code may only be missing, so a failure gets just a few rows, and no
-/// blame.
+/// Says where a task begins. The code may only be missing, so a failure gets just a few rows, and
+/// no blame.
 fn start_of_task(unmet: &Unmet) -> String {
     let failure = unmet.run.record.failure.as_ref();
     let start = match unwritten_function(unmet) {

@@ -29,8 +29,8 @@ pub(super) enum Cause {
 }
 
 impl Stop {
-    /// Judges a failed check. `had_passed` says whether the milestone is the last of its step, whose
-    /// official tests had passed before this check.
+    /// Judges a failed check. `had_passed` says whether the milestone is the last of its step,
+    /// whose official tests had passed before this check.
     pub(super) fn new(checker: &Checker, place: Place, cause: Cause, had_passed: bool) -> Self {
         let (last, code) =
             (checker.last_attempt(place), checker.saved.as_ref().and_then(SavedResults::code));
@@ -48,11 +48,11 @@ impl Stop {
                 failure.unwritten.is_some()
                     || (is_new && !is_about_new_function && !place.is_written())
             }
-            Cause::Run(unmet) => !was_reached && is_task(unmet, is_new),
+            Cause::Run(unmet) => is_task(unmet, is_new),
         };
-        let outcome = match (is_task, was_reached) {
-            (true, _) => Outcome::NotBegun,
-            (false, true) => Outcome::Broken,
+        let outcome = match (was_reached, is_task) {
+            (true, _) => Outcome::Broken,
+            (false, true) => Outcome::NotBegun,
             (false, false) => Outcome::Failed,
         };
         Self { place, cause, outcome, is_new, deferred: Vec::new() }

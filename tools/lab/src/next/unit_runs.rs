@@ -13,8 +13,9 @@ use tokio::{io::AsyncReadExt, process::Command, time::timeout};
 
 /// How long the unit tests of one milestone may take. They need a few milliseconds.
 const TIME_MAX: Duration = Duration::from_secs(2);
-/// Limits the tests to 1 GiB, in case the code allocates without end. macOS ignores this limit.
-const WITH_MEMORY_LIMIT: &str = "ulimit -d 1048576 2>/dev/null; exec \"$0\" \"$@\"";
+/// Limits the tests to 1 GiB, which macOS ignores, and to five seconds of CPU time. That ends an
+/// endless loop even if this process is killed.
+const WITH_LIMITS: &str = "ulimit -d 1048576 2>/dev/null; ulimit -t 5; exec \"$0\" \"$@\"";
 /// The start of the line in which a test prints the input that it is about to use.
 const INPUT_PREFIX: &str = "input: ";
 
@@ -27,9 +28,9 @@ pub(super) struct UnitTestProgram {
     paths: Vec<String>,
 }
 
-/// Why the unit tests say nothing about the code.
+/// Why the unit tests have given no result.
 pub(super) enum NoResult {
-    DoNotCompile,
+    CompileError,
     /// The process has ended during the test with this name, which may be empty.
     Crashed(String),
     /// The test with this name, which may be empty, has not ended in time.
@@ -56,7 +57,7 @@ impl UnitTestProgram {
         target: &str,
     ) -> io::Result<Result<Self, NoResult>> {
         let Some(executable) = build_tests_of_lab(root, lab, target).await? else {
-            return Ok(Err(NoResult::DoNotCompile));
+            return Ok(Err(NoResult::CompileError));
         };
         let listing = Command::new(&executable).arg("--list").output().await?.stdout;
         let listing = String::from_utf8_lossy(&listing);
@@ -65,17 +66,34 @@ impl UnitTestProgram {
         Ok(Ok(Self { executable, folder: root.join(lab.solution_folder), paths }))
     }
 
-    /// Runs the tests with these names, and returns those that fail.
+    /// Runs the tests with these names. Returns those that fail, and why the rest has no result.
     pub(super) async fn run(
         &self,
         names: &[&str],
-    ) -> io::Result<Result<Vec<(String, Panic)>, NoResult>> {
+    ) -> io::Result<(Vec<(String, Panic)>, Option<NoResult>)> {
+        let (printed, has_ended) = self.output_of(names).await?;
+        if has_ended && (printed.is_empty() || printed.contains("\ntest result: ")) {
+            return Ok((failures(&printed), None));
+        }
+        // The program reports its failures only at its end, so repeat the tests that have failed.
+        let failed = started_tests(&printed).filter(|(_, result)| result.ends_with("FAILED"));
+        let (again, _) = self.output_of(&failed.map(|(name, _)| name).collect::<Vec<_>>()).await?;
+        let last =
+            started_tests(&printed).last().map(|(name, _)| name.to_owned()).unwrap_or_default();
+        Ok((
+            failures(&again),
+            Some(if has_ended { NoResult::Crashed(last) } else { NoResult::Hangs(last) }),
+        ))
+    }
+
+    /// Returns what the tests with these names print, and whether their process has ended in time.
+    async fn output_of(&self, names: &[&str]) -> io::Result<(String, bool)> {
         let paths: Vec<_> = self.paths.iter().filter(|it| names.contains(&name_of(it))).collect();
         if paths.is_empty() {
-            return Ok(Ok(Vec::new()));
+            return Ok((String::new(), true));
         }
         let mut command = Command::new("sh");
-        command.args(["-c", WITH_MEMORY_LIMIT]).arg(&self.executable);
+        command.args(["-c", WITH_LIMITS]).arg(&self.executable);
         command.args(["--test-threads=1", "--color=never", "--exact"]).args(paths);
         command.env("RUST_BACKTRACE", "0").env_remove("RUST_TEST_NOCAPTURE");
         command.current_dir(&self.folder);
@@ -84,12 +102,7 @@ impl UnitTestProgram {
         let (mut child, _group) = family::start(&mut command)?;
         let (mut output, mut printed) = (child.stdout.take().expect("it is piped"), Vec::new());
         let ending = timeout(TIME_MAX, output.read_to_end(&mut printed)).await;
-        let printed = String::from_utf8_lossy(&printed);
-        Ok(match ending {
-            Err(_) => Err(NoResult::Hangs(last_started_test(&printed))),
-            Ok(_) if printed.contains("\ntest result: ") => Ok(failures(&printed)),
-            Ok(_) => Err(NoResult::Crashed(last_started_test(&printed))),
-        })
+        Ok((String::from_utf8_lossy(&printed).into_owned(), ending.is_ok()))
     }
 }
 
@@ -98,9 +111,10 @@ fn name_of(path: &str) -> &str {
     path.rsplit("::").next().unwrap_or(path)
 }
 
-fn last_started_test(printed: &str) -> String {
-    let mut started = printed.lines().filter_map(|it| it.strip_prefix("test ")?.split_once(" ..."));
-    started.next_back().map(|(path, _)| name_of(path).to_owned()).unwrap_or_default()
+/// Returns the name of each test that a test program has started, with the rest of its line.
+fn started_tests(printed: &str) -> impl Iterator<Item = (&str, &str)> {
+    let started = printed.lines().filter_map(|it| it.strip_prefix("test ")?.split_once(" ..."));
+    started.map(|(path, result)| (name_of(path), result))
 }
 
 /// Returns the name and the panic of each failed test in the output of a test program.
@@ -153,6 +167,6 @@ mod tests {
             message: "too\nlarge".into(),
         };
         assert_eq!(failures(printed), [("one".to_owned(), expected)]);
-        assert_eq!(last_started_test(printed), "two");
+        assert_eq!(Vec::from_iter(started_tests(printed)), [("one", " FAILED"), ("two", " ok")]);
     }
 }

@@ -27,19 +27,21 @@ const LABELS: [(&str, &str); 5] = [
 ];
 
 /// Names the function that has failed a test, with the sentence that it breaks, the input, and the
-/// expected and the actual result.
-pub(super) fn describe(failure: &UnitFailure) -> String {
+/// expected and the actual result. The text begins with `start`.
+pub(super) fn describe(start: &str, failure: &UnitFailure) -> String {
     let UnitFailure { place, test, panic, .. } = failure;
     let (root, lab) = (workspace::find_root().unwrap_or_default(), place.step.lab());
     let Function { name, .. } = &test.functions[0];
     let location = workspace::location_of(&root, lab, &test.functions[0]);
     let location = location.map(|(file, line)| format!(" in {file}:{line}")).unwrap_or_default();
-    let mut text =
-        wrap(&format!("`{name}`{location} fails a unit test:"), "", "", TERMINAL_COLUMNS);
+    let heading = format!("{start}`{name}`{location} fails a unit test:");
+    let mut text = wrap(&heading, "", "", TERMINAL_COLUMNS);
     text += &wrap(&test.sentence, "    ", "    ", TERMINAL_COLUMNS);
     text.extend((!panic.input.is_empty()).then(|| field("input", &panic.input)));
     text += &result(failure);
-    let others: Vec<_> = test.functions[1..].iter().map(|it| format!("`{}`", it.name)).collect();
+    // A placeholder has no fault of the learner's.
+    let written = test.functions[1..].iter().filter(|it| place.first_unwritten(&[**it]).is_none());
+    let others: Vec<_> = written.map(|it| format!("`{}`", it.name)).collect();
     text.extend((!others.is_empty()).then(|| field("also uses", &others.join(", "))));
     text
 }
@@ -84,7 +86,7 @@ pub(super) fn note(tests: &UnitTests) -> String {
     };
     let problem = match tests.problem() {
         None => return String::new(),
-        Some(NoResult::DoNotCompile) => format!("`{}` does not compile", tests.command()),
+        Some(NoResult::CompileError) => format!("`{}` does not compile", tests.command()),
         Some(NoResult::Crashed(name)) => named(name) + " crashes",
         Some(NoResult::Hangs(name)) => named(name) + " hangs",
     };

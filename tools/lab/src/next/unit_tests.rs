@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use milestones::UnitTest;
+use milestones::{Function, UnitTest};
 use run_protocol::{course::Lab, shell::variables_for_make_command};
 use runner::workspace::{self, Unwritten};
 
@@ -47,6 +47,10 @@ pub(super) struct UnitFailure {
 }
 
 impl UnitFailure {
+    fn needs(&self, function: &Function) -> bool {
+        self.test.functions.iter().any(|own| own.is(function))
+    }
+
     /// Returns whether the panic comes from the tests' own code, and not from code that they call.
     pub(super) fn is_assertion_of_test(&self) -> bool {
         let Ok(in_lab) =
@@ -85,12 +89,12 @@ impl UnitTests {
         self.program.as_ref()?.as_ref().err()
     }
 
-    /// Runs the tests of these milestones, up to the first with a function that is not written.
-    /// Returns the failed test that needs the fewest of the learner's functions. A test that needs
-    /// an unwritten one is returned only if the written ones have no fault.
+    /// Runs the tests of these milestones, up to the first with a function that is not written, and
+    /// returns the most useful failure. `was_reached` says whether a milestone has passed before.
     pub(super) async fn best_failure(
         &mut self,
         places: &[Place],
+        was_reached: impl Fn(Place) -> bool,
     ) -> io::Result<Option<UnitFailure>> {
         let mut failures = Vec::new();
         for &place in places {
@@ -105,13 +109,7 @@ impl UnitTests {
             failures.extend(own().filter(|it| it.unwritten.is_some() || is_new(it)).cloned());
             break;
         }
-        Ok(failures.into_iter().min_by_key(|it| {
-            (
-                it.unwritten.is_some(),
-                it.panic.message.contains(SET_UP_WORDS),
-                it.test.functions.len(),
-            )
-        }))
+        Ok(choose(&failures, was_reached).cloned())
     }
 
     /// Runs the tests of a milestone, unless they have run before.
@@ -127,13 +125,10 @@ impl UnitTests {
         }
         let Some(Ok(program)) = &self.program else { return Ok(()) };
         let names: Vec<_> = tests.iter().map(|(_, test)| test.name.as_str()).collect();
-        let failed = match program.run(&names).await? {
-            Ok(failed) => failed,
-            Err(problem) => {
-                self.program = Some(Err(problem));
-                return Ok(());
-            }
-        };
+        let (failed, problem) = program.run(&names).await?;
+        if let Some(problem) = problem {
+            self.program = Some(Err(problem));
+        }
         for (file, test) in tests {
             let Some((_, panic)) = failed.iter().find(|(name, _)| *name == test.name) else {
                 continue;
@@ -146,6 +141,29 @@ impl UnitTests {
         }
         Ok(())
     }
+}
+
+/// Returns the failed test that calls the fewest of the learner's functions.
+///
+/// A later milestone's tests also call the earlier functions to set their scene, so the earliest
+/// failure comes first. However, its function may call a later one, whose own test is then better.
+fn choose(failures: &[UnitFailure], was_reached: impl Fn(Place) -> bool) -> Option<&UnitFailure> {
+    let is_unspecific =
+        |it: &UnitFailure| (it.unwritten.is_some(), it.panic.message.contains(SET_UP_WORDS));
+    let rank = |it: &&UnitFailure| (is_unspecific(it), it.place.order(), it.test.functions.len());
+    let first = failures.iter().min_by_key(rank)?;
+    let is_called_by_first = |later: &&UnitFailure| {
+        let [own, of_first] = [later, first].map(|it| &it.test.functions[0]);
+        if later.needs(of_first) {
+            // Both tests call both functions, so suspect the one that has never passed.
+            later.place.is_new_function(own) && !was_reached(later.place)
+        } else {
+            first.needs(own)
+        }
+    };
+    let later =
+        failures.iter().filter(|it| it.place != first.place && is_unspecific(it) == (false, false));
+    later.filter(is_called_by_first).min_by_key(|it| it.test.functions.len()).or(Some(first))
 }
 
 /// Returns the function whose `todo!` has caused the panic, if one has.

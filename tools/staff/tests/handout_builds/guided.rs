@@ -2,10 +2,11 @@
 
 use std::{fs, path::Path};
 
-use milestones::{Guide, list_by_file};
+use milestones::{Guide, UNIT_TEST_MARK, list_by_file};
 use run_protocol::course::Step;
 use staff::handout::{Handout, HandoutScope, Lab};
 use test_support::{assert_contains_all, output_to_string};
+use xtask::guided::unit_tests_of_milestones;
 
 use crate::{commands::run_make, play::read, workspace::Workspace};
 
@@ -34,7 +35,9 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
             format!("Milestone {number} is next."),
         );
         let functions = format!("write:  {}", list_by_file(&guide.writes[..1], ""));
-        if ![part, state, functions].iter().all(|text| screen.contains(text)) {
+        if ![part, state, functions].iter().all(|text| screen.contains(text))
+            || screen.contains("only the simulation decides")
+        {
             let errors = output_to_string(&output.stderr);
             faults.push(format!("milestone {number} of {} is not next\n{errors}", step.name));
         }
@@ -42,8 +45,17 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
     assert!(faults.is_empty(), "{lab}:\n{}", faults.join("\n"));
     fill_in(workspace, &scope, guides.len());
     let screen = run_make(workspace, 0, &["next", "SEED=1"]);
-    assert_contains_all(&screen, &["passes its official tests", "They pass."]);
+    assert!(
+        screen.contains("passes its official tests") && !screen.contains("unit test"),
+        "{screen}"
+    );
 
+    // Without marks, as in a lab that release 8f9fa17e handed out, all tests run at the lab's end.
+    for (file, _) in unit_tests_of_milestones(&workspace.folder, lab.course_table_entry()) {
+        let path = workspace.folder.join(file);
+        fs::write(&path, read(&path).replace(UNIT_TEST_MARK, "//")).expect("it can be written");
+    }
+    assert_contains_all(&run_make(workspace, 0, &["next"]), &["They pass."]);
     check_unit_test(workspace, lab, "panic!()", "1 of them did not pass:\n    planted\n");
     // Check a compile error, a crash and a hang in only one lab, because the hang takes a minute.
     if lab == Lab::SHARDCTRLER {

@@ -88,7 +88,7 @@ fn is_output_option(option: &str) -> bool {
 }
 
 /// Runs the cargo tests of the labs and their libraries, and prints their output only if one fails.
-/// `lab test` calls this twice: with `--no-run` beside its own runs, and again when those have passed.
+/// `lab test` calls this twice: with `--no-run` beside its own runs, and again after they pass.
 fn run_unit_tests_of_labs(build: &BuildConfiguration, request: &MakeInvocation) -> Result {
     print_to_stderr("[3/3] Running the unit tests of the labs and their libraries");
     // In the usual folder, cargo might replace Lab 1's programs while its tests are starting them.
@@ -98,7 +98,7 @@ fn run_unit_tests_of_labs(build: &BuildConfiguration, request: &MakeInvocation) 
     cargo.env_remove(DRIVER_FOR_UNIT_TESTS_VARIABLE);
     let output = cargo.output().map_err(|error| start_failure(&cargo, &error))?;
     if output.status.success() {
-        print_to_stderr("They pass.");
+        print_to_stderr("The unit tests pass.");
     } else {
         print(String::from_utf8_lossy(&output.stdout));
         print_to_stderr(String::from_utf8_lossy(&output.stderr));

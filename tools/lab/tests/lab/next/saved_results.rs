@@ -7,7 +7,7 @@ use progress::{Standing, Status};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use test_support::assert_contains_all;
 
-use super::stand_in::{LABRPC, RAFT, Workspace, rule_of_milestone, source};
+use super::stand_in::{LABRPC, RAFT, Workspace, rule_of_milestone, source, step};
 
 #[test]
 fn a_failing_seed_is_tried_again_until_it_passes() {
@@ -36,6 +36,17 @@ fn a_saved_pass_is_named_and_a_failure_is_never_taken_from_a_file() {
     let expected = ["milestones reached", "tests were not run again, because they have passed"];
     assert_contains_all(&workspace.expect(0, "next 2A"), &expected);
     assert!(workspace.seeds_of(&rule_of_milestone(0).2).is_empty());
+}
+
+/// `make hand-in` packs the lab that was tested last.
+#[test]
+fn a_lab_counts_as_tested_even_if_every_pass_is_a_saved_one() {
+    let workspace = Workspace::new(true);
+    workspace.expect(0, "next 2A");
+    let labs = ["2A", "3A"].map(|name| step(name).lab());
+    progress::mark_as_tested_last(workspace.root(), step("3A")).expect("it can be written");
+    workspace.expect(0, "next 2A");
+    assert_eq!(progress::lab_tested_last(workspace.root(), &labs), Some(labs[0]));
 }
 
 #[test]
@@ -205,7 +216,7 @@ impl Sources {
 
     /// Returns whether a fresh check would reach each milestone of 2A.
     fn reached_milestones(&self) -> Vec<bool> {
-        let all = milestones_of(super::stand_in::step("2A"));
+        let all = milestones_of(step("2A"));
         let is_reached = |index: usize| {
             let mut tests = all[index].rules.iter().flat_map(|rule| rule.tests);
             tests.all(|test| !self.break_test(&format!("{test}2A")))

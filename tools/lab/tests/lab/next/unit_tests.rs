@@ -107,6 +107,9 @@ fn a_slip_is_named_before_any_simulation_and_an_unwritten_function_gets_its_task
     assert_contains_all(&screen, &["a panic in `tick`", "out of bounds", "has passed before"]);
     assert_eq!(workspace.progress().standing_of_milestone(first), Standing::Open);
 
+    edit(&workspace, "todo!()", "TERM.set(1);", "");
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["not yet implemented", "passed before"]);
+
     for command in ["next 2A --skip=unit-tests", "next 2A"] {
         assert_contains_all(&workspace.expect(0, command), &["all 6 milestones reached"]);
     }
