@@ -3,7 +3,8 @@
 use std::{
     fs, io,
     io::{Read, Write},
-    os::unix::fs::OpenOptionsExt,
+    ops::Range,
+    os::unix::fs::{FileExt, OpenOptionsExt},
     path::{Path, PathBuf},
     thread,
 };
@@ -53,9 +54,13 @@ pub(super) trait File: Send {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()>;
     /// Makes everything written so far durable.
     fn sync(&mut self) -> io::Result<()>;
-    /// Sets the file's length, padding it with zeros, without moving the write position. This is
+    /// Writes zeros to a range after the written bytes, without moving the write position. This is
     /// only an optimisation for real disks.
-    fn resize(&mut self, _bytes: u64) -> io::Result<()> {
+    fn pad(&mut self, _range: Range<u64>) -> io::Result<()> {
+        Ok(())
+    }
+    /// Removes the padding from a file to which this many bytes were written.
+    fn truncate(&mut self, _bytes: u64) -> io::Result<()> {
         Ok(())
     }
     /// Maps the file into memory, which the operating system can reclaim when it needs to. Returns
@@ -176,7 +181,19 @@ impl File for fs::File {
         self.sync_data()
     }
 
-    fn resize(&mut self, bytes: u64) -> io::Result<()> {
+    /// Writes one page at a time. Linux may cache a larger write as one unit, which makes each
+    /// later sync of a part of it slower.
+    fn pad(&mut self, Range { mut start, end }: Range<u64>) -> io::Result<()> {
+        const PAGE: [u8; 4096] = [0; 4096];
+        while start < end {
+            let next = (start + 1).next_multiple_of(PAGE.len() as u64).min(end);
+            self.write_all_at(&PAGE[..(next - start) as usize], start)?;
+            start = next;
+        }
+        Ok(())
+    }
+
+    fn truncate(&mut self, bytes: u64) -> io::Result<()> {
         self.set_len(bytes)
     }
 

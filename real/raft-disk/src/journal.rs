@@ -11,7 +11,10 @@
 //! the complete new log under its temporary name. So no crash leaves two logs, and a directory with
 //! two has had files of another moment copied into it.
 
-use std::io;
+use std::io::{
+    self,
+    ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull},
+};
 
 use bytes::{Buf, Bytes};
 
@@ -29,9 +32,11 @@ use super::{
 const LOG_REWRITE_MARGIN_BYTES: u64 = 64 << 20;
 /// The Raft state is written to a new log in chunks of about this size.
 const STATE_WRITE_CHUNK_BYTES: usize = 1 << 20;
-/// An open log is extended in steps of this size. A sync that changes a file's length must also
-/// write the file system's journal, which makes it about 50 % slower.
-const LOG_GROWTH_STEP_BYTES: u64 = 32 << 10;
+/// An open log is padded with zeros in steps of this size. A sync that changes a file's length, or
+/// allocates a block, must also write the file system's metadata, and is up to 50 % slower.
+const LOG_GROWTH_STEP_BYTES: u64 = 256 << 10;
+/// Only a write up to this size pads the log, because every byte of padding is written twice.
+const SMALL_WRITE_BYTES_MAX: usize = 32 << 10;
 
 /// The name of the file that stores the note (see `note.rs`). It contains a checksum,
 /// [`POSITION_MAGIC`], a [`LogPosition`], and the note. In data format 2 the note follows the
@@ -70,6 +75,8 @@ pub(super) struct Journal {
     /// The current length of the log, and its length when it was created.
     length: u64,
     initial_length: u64,
+    /// Where the latest padding of the log ends.
+    padded_length: u64,
     buffer: Vec<u8>,
     sliced: Option<SlicedSnapshot>,
 }
@@ -220,6 +227,7 @@ impl Journal {
             log,
             length: 0,
             initial_length: 0,
+            padded_length: 0,
             buffer,
             sliced,
         };
@@ -252,20 +260,26 @@ impl Journal {
     pub(super) fn append(&mut self, changes: &[Change]) -> io::Result<()> {
         self.buffer.clear();
         frame::put_changes(&mut self.buffer, self.salt, changes);
-        self.extend_if_needed()?;
+        self.pad_if_needed()?;
         self.write()?;
         self.log.sync()
     }
 
-    /// Lengthens the log if the buffer does not fit into it.
-    fn extend_if_needed(&mut self) -> io::Result<()> {
-        let room = (self.length + self.buffer.len() as u64).next_multiple_of(LOG_GROWTH_STEP_BYTES);
-        if self.length == self.initial_length
-            || room > self.length.next_multiple_of(LOG_GROWTH_STEP_BYTES)
-        {
-            self.log.resize(room)?;
+    /// Pads the log if the buffer is small and does not fit into it. The zeros start after the
+    /// buffer's place, so they never replace a frame, and the buffer's sync covers them.
+    fn pad_if_needed(&mut self) -> io::Result<()> {
+        let end = self.length + self.buffer.len() as u64;
+        if end <= self.padded_length || self.buffer.len() > SMALL_WRITE_BYTES_MAX {
+            return Ok(());
         }
-        Ok(())
+        self.padded_length = end.next_multiple_of(LOG_GROWTH_STEP_BYTES);
+        match self.log.pad(end..self.padded_length) {
+            // Padding is optional, so free its space. The disk is full only when a save fails.
+            Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge) => {
+                self.log.truncate(self.length)
+            }
+            padded => padded,
+        }
     }
 
     /// Fails if the log has been deleted or moved. Writes to the open file would still succeed, but
@@ -316,7 +330,7 @@ impl Journal {
         let new = temporary_name(&name);
         self.salt = rand::random();
         self.log = self.folder.create(&new)?;
-        self.length = 0;
+        (self.length, self.padded_length) = (0, 0);
         self.buffer.clear();
         frame::put_metadata(&mut self.buffer, self.salt, &self.label);
         for piece in split_into_changes(state) {
@@ -425,7 +439,7 @@ impl Journal {
 impl Drop for Journal {
     /// Removes the padding from the log. After a crash the padding remains, which does no harm.
     fn drop(&mut self) {
-        self.log.resize(self.length).ok();
+        self.log.truncate(self.length).ok();
     }
 }
 

@@ -229,7 +229,8 @@ fn a_server_exits_when_its_disk_fails() {
     let limited = "trap '' XFSZ; ulimit -f 100; exec \"$0\" \"$@\"";
     command.args(["-c", limited, env!("CARGO_BIN_EXE_kvserver")]);
     let mut server = SingleServer::start(command, folder.path()).founded();
-    while server.write_kilobyte() {}
+    let written = (0..).take_while(|_| server.write_kilobyte()).count();
+    assert!(written >= 40, "the log's padding must not use up the space: {written} writes");
     let (code, last) = server.wait_for_exit();
     assert!(code == Some(1) && last.contains("the disk has failed"), "{code:?}: {last}");
 }

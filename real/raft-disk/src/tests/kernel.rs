@@ -8,6 +8,7 @@
 
 use std::{
     ffi::c_int,
+    os::unix::fs::MetadataExt,
     path::PathBuf,
     sync::{Mutex, PoisonError},
 };
@@ -90,18 +91,62 @@ fn an_open_log_grows_in_steps() {
     let folder = temporary_folder();
     let persister = open_persister(folder.path());
     let (log, mut lengths) = (newest_log_path(folder.path()), Vec::new());
-    for number in 0..10 {
+    for number in 0..80 {
         persister.save(change("head", 0..number, &[&"x".repeat(5000)]));
         lengths.push(fs::metadata(&log).expect("the log").len());
     }
     lengths.dedup();
-    assert_eq!(lengths, [32 << 10, 64 << 10]);
+    assert_eq!(lengths, [256 << 10, 512 << 10]);
     let (killed, saved) = (fs::read(&log).expect("the log"), state_of(&persister));
     drop(persister);
     assert_eq!(fs::read(&log).expect("the log").last(), Some(&b'x'));
     assert_eq!(frame::decode_log_file(&killed.clone().into()).expect("the data is valid").torn, 0);
     replace_log(folder.path(), &log, &killed);
     assert_eq!(state_of(&open_persister(folder.path())), saved);
+}
+
+#[test]
+fn small_writes_change_neither_the_length_nor_the_blocks_of_the_log() {
+    let folder = temporary_folder();
+    let persister = open_persister(folder.path());
+    let save = |bytes| {
+        persister.save(change("head", 0..0, &[&"x".repeat(bytes)]));
+        let metadata = fs::metadata(newest_log_path(folder.path())).expect("the log");
+        (metadata.len(), metadata.blocks())
+    };
+    // The second round has a new log, which needs its own padding.
+    for _ in 0..2 {
+        let first = save(1000);
+        for _ in 0..50 {
+            assert_eq!(save(1000), first);
+        }
+        assert!(save(300 << 10).0 < 400 << 10, "a large write must not be padded");
+        persister.save(Change { snapshot: Some("new".into()), ..change("head", 0..0, &[]) });
+    }
+}
+
+/// The sectors of a write into the padding can reach the disk in any order.
+#[test]
+fn a_write_that_is_torn_inside_the_padding_is_ignored() {
+    const SECTOR_BYTES: usize = 512;
+    let folder = temporary_folder();
+    let persister = open_persister(folder.path());
+    let log = newest_log_path(folder.path());
+    let [(old, before), (new, after)] = [1, 1500].map(|bytes| {
+        persister.save(change("head", 0..0, &[&"x".repeat(bytes)]));
+        (fs::read(&log).expect("the log"), state_of(&persister))
+    });
+    drop(persister);
+    for written in 0..16 {
+        let mut torn = old.clone();
+        for sector in (0..4).filter(|sector| (written >> sector) & 1 == 1) {
+            let range = sector * SECTOR_BYTES..(sector + 1) * SECTOR_BYTES;
+            torn[range.clone()].copy_from_slice(&new[range]);
+        }
+        replace_log(folder.path(), &log, &torn);
+        let expected = if written == 15 { &after } else { &before };
+        assert_eq!(&state_of(&open_persister(folder.path())), expected, "sectors {written:04b}");
+    }
 }
 
 /// A file must be synced before it is renamed, and its name before anything refers to it.
