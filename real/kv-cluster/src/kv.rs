@@ -3,9 +3,12 @@
 #[cfg(test)]
 mod tests;
 
+use std::mem;
+
 use kvraft::StateMachine;
 use kvraft_durable::{DurableMachine, DurableServer, Growth};
 use labgob::{DecodeError, Decoder, Tag};
+use raft_disk::SnapshotParts;
 use redis_front_end::Frame;
 use serde::{Deserialize, Serialize};
 
@@ -106,6 +109,10 @@ impl DurableMachine for Kv {
 
     fn copy(&self) -> Option<Self> {
         Some(self.clone())
+    }
+
+    fn take_snapshot_parts(&mut self) -> Option<SnapshotParts> {
+        Some(Box::new(mem::take(&mut self.values).into_snapshot_parts()))
     }
 
     fn bytes(&self) -> Option<usize> {

@@ -1,11 +1,13 @@
 //! What a state machine can tell a server on a disk, in addition to the lab's trait.
 
-use std::any::type_name;
+use std::{any::type_name, iter, mem};
 
 use kvraft::{
     StateMachine,
     session::{ClientId, ExactlyOnce, Request, Seen, Serial, Sessions},
 };
+use labgob::Tag;
+use raft_disk::SnapshotParts;
 
 use crate::{Growth, replies::SHORT_REPLY_BYTES_MAX};
 
@@ -33,6 +35,15 @@ pub trait DurableMachine: StateMachine<Output: Sync> + Sized {
     /// while the service keeps running. If this returns `None`, the service pauses for each
     /// snapshot.
     fn copy(&self) -> Option<Self> {
+        None
+    }
+
+    /// Moves the state out of a [`copy`](Self::copy), and returns the bytes that
+    /// [`snapshot`](StateMachine::snapshot) would write, in parts. A large snapshot then needs
+    /// little memory. A server cannot restore such a snapshot on trial, so it calls this only with
+    /// [`HAS_FROZEN_FORMAT`](Self::HAS_FROZEN_FORMAT). If this returns `None`, the state must be
+    /// unchanged.
+    fn take_snapshot_parts(&mut self) -> Option<SnapshotParts> {
         None
     }
 
@@ -112,6 +123,14 @@ impl<S: DurableMachine> DurableMachine for ExactlyOnce<S> {
         let mut copy = ExactlyOnce::new(self.machine().copy()?);
         copy.parts_mut().1.clone_from(self.sessions());
         Some(copy)
+    }
+
+    fn take_snapshot_parts(&mut self) -> Option<SnapshotParts> {
+        let (machine, sessions) = self.parts_mut();
+        let (parts, sessions) = (machine.take_snapshot_parts()?, mem::take(sessions));
+        let tag = S::SESSIONS.unwrap_or_else(Tag::of::<Sessions<S::Output>>);
+        let encode = move || tag.encode(&sessions).expect("sessions can be encoded").into();
+        Some(Box::new(iter::once_with(encode).chain(parts)))
     }
 
     fn bytes(&self) -> Option<usize> {

@@ -23,9 +23,9 @@ use kvraft::{
     type_checks::{WriteSnapshot, restore_or_panic},
 };
 use labgob::{DecodeError, Decoder, Tag};
-use large_data::block_if_large;
+use large_data::{LARGE_DATA_THRESHOLD_BYTES, block_if_large};
 use raft::{ApplyMsg, ApplyReceiver, Index, RaftEnd, ServerId, apply_channel};
-use raft_disk::Storage;
+use raft_disk::{NewSnapshot, Storage};
 use raft_durable::DurableRaft;
 use tokio::{
     sync::watch,
@@ -261,6 +261,15 @@ impl<S: DurableMachine> DurableRsm<S> {
         self.sweep(&mut sweeper.clone(), &mut copy);
         if self.shared.limit.exceeds_snapshot(&copy) {
             tracing::warn!("the store is too large for a snapshot, so delete some keys");
+            return;
+        }
+        if S::HAS_FROZEN_FORMAT
+            && let Some(bytes @ LARGE_DATA_THRESHOLD_BYTES..) = copy.bytes()
+            && let Some(parts) = copy.take_snapshot_parts()
+        {
+            let snapshot = NewSnapshot::InParts { parts, bytes };
+            snapshots.saving =
+                Some(tokio::spawn(async move { raft.save_snapshot_from(index, snapshot).await }));
             return;
         }
         let encode = snapshots.next_encoder();

@@ -24,7 +24,7 @@ use super::{
     frame::{self, LogContents, LogCorruption, LogMetadata, SnapshotFile},
     open::Reason,
     origin::{self, ORIGIN_FILE_NAME},
-    sliced::SlicedSnapshot,
+    sliced::{NewSnapshot, SlicedSnapshot},
 };
 
 /// A log is rewritten when it exceeds twice its initial size plus this many bytes. On average, each
@@ -357,24 +357,24 @@ impl Journal {
 
     /// Creates the file for a snapshot, which [`Journal::write_slice`] then fills. An unfinished
     /// earlier snapshot is abandoned.
-    pub(super) fn start_snapshot(&mut self, bytes: Bytes) -> io::Result<()> {
+    pub(super) fn start_snapshot(&mut self, snapshot: NewSnapshot) -> io::Result<()> {
         self.number += 1;
         let file = self.folder.create(&temporary_name(&snapshot_name(self.number)))?;
-        self.sliced = Some(SlicedSnapshot::new(self.number, bytes, file));
+        self.sliced = Some(SlicedSnapshot::new(self.number, snapshot, file));
         Ok(())
     }
 
     /// Writes the next slice of the snapshot, and returns whether the snapshot is complete.
     pub(super) fn write_slice(&mut self) -> io::Result<bool> {
         let Some(sliced) = &mut self.sliced else { return Ok(true) };
-        sliced.write_slice()?;
+        sliced.write_slice(&*self.folder)?;
         Ok(sliced.file_if_complete().is_some())
     }
 
     /// Returns the snapshot that is being written, if any. Once complete, it is mapped from its
     /// file.
     pub(super) fn snapshot_being_written(&self) -> Option<Bytes> {
-        self.sliced.as_ref().map(SlicedSnapshot::bytes)
+        self.sliced.as_ref()?.bytes().cloned()
     }
 
     /// Makes a snapshot and its name durable. This must finish before a log refers to it, because
@@ -384,7 +384,7 @@ impl Journal {
             return Ok(None);
         }
         if !self.sliced.as_ref().is_some_and(|sliced| sliced.is_writing(bytes)) {
-            self.start_snapshot(bytes.clone())?;
+            self.start_snapshot(NewSnapshot::Whole(bytes.clone()))?;
         }
         while !self.write_slice()? {}
         let file = self.sliced.take().and_then(|sliced| sliced.file_if_complete());
@@ -482,7 +482,7 @@ fn log_name(number: u64) -> String {
     format!("log-{number:08}")
 }
 
-fn snapshot_name(number: u64) -> String {
+pub(super) fn snapshot_name(number: u64) -> String {
     format!("snapshot-{number:08}")
 }
 

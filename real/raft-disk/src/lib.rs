@@ -42,5 +42,6 @@ use raft_storage::persister::{Change, Persister, RaftState};
 
 pub use frame::FORMAT;
 pub use open::{OpenError, Reason};
+pub use sliced::{NewSnapshot, SnapshotParts};
 pub use storage::Storage;
 use storage::StoredData;

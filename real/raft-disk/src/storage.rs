@@ -9,7 +9,7 @@ use std::{
 use bytes::Bytes;
 use raft_storage::persister::{Backing, Change, Persister};
 
-use crate::{note::NoteAndRecoverySettings, writer::DiskWriterHandle};
+use crate::{NewSnapshot, note::NoteAndRecoverySettings, writer::DiskWriterHandle};
 
 /// The storage of a real server, in memory or on a disk. Clones share it. It can be converted to a
 /// [`Persister`] and back without losing its disk or its settings.
@@ -86,10 +86,30 @@ impl Storage {
     /// If the future is dropped, the file may still be written, but the saved state does not
     /// change.
     pub async fn prepared(&self, snapshot: Bytes) -> Option<Bytes> {
-        if let Some(disk) = self.disk() {
-            return disk.queue_snapshot(snapshot).await.ok();
-        }
-        Some(snapshot)
+        self.prepared_from(NewSnapshot::Whole(snapshot)).await
+    }
+
+    /// Like [`Storage::prepared`], but also accepts a snapshot in parts.
+    ///
+    /// # Cancel safety
+    /// The same as for [`Storage::prepared`].
+    pub async fn prepared_from(&self, snapshot: NewSnapshot) -> Option<Bytes> {
+        let snapshot = match (snapshot, self.disk()) {
+            (snapshot, Some(disk)) if disk.directory.is_some() => {
+                return disk.queue_snapshot(snapshot).await.ok();
+            }
+            (NewSnapshot::Whole(bytes), _) => bytes,
+            (NewSnapshot::InParts { parts, bytes }, _) => {
+                let mut whole = Vec::with_capacity(bytes);
+                let join = move || {
+                    parts.for_each(|part| whole.extend_from_slice(&part));
+                    whole.into()
+                };
+                self.run_blocking(join).await
+            }
+        };
+        let Some(disk) = self.disk() else { return Some(snapshot) };
+        disk.queue_snapshot(NewSnapshot::Whole(snapshot)).await.ok()
     }
 
     pub(crate) fn disk(&self) -> Option<&DiskWriterHandle> {

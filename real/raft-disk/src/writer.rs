@@ -12,7 +12,7 @@ use std::{
 use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 
-use super::{Change, Persister, Storage, journal::Journal, open::DirectoryLock};
+use super::{Change, NewSnapshot, Persister, Storage, journal::Journal, open::DirectoryLock};
 
 /// How often an idle writer checks that its log still exists.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -51,7 +51,7 @@ struct QueueState {
     saves: u64,
     durable: u64,
     /// The newest snapshot that waits to be written, and the channel that reports its completion.
-    snapshot: Option<(Bytes, oneshot::Sender<Bytes>)>,
+    snapshot: Option<(NewSnapshot, oneshot::Sender<Bytes>)>,
     /// The newest unwritten note. The next field, `note_done`, has the channels of all callers that
     /// wait for this note or for an earlier one.
     note: Option<Bytes>,
@@ -153,7 +153,7 @@ impl DiskWriterHandle {
     /// Queues a snapshot, which is written in slices between other saves. Once it is durable, the
     /// channel returns it, mapped from its file. The channel is closed if a newer snapshot replaces
     /// it.
-    pub(crate) fn queue_snapshot(&self, snapshot: Bytes) -> oneshot::Receiver<Bytes> {
+    pub(crate) fn queue_snapshot(&self, snapshot: NewSnapshot) -> oneshot::Receiver<Bytes> {
         let (done, written) = oneshot::channel();
         self.queue.lock().snapshot = Some((snapshot, done));
         self.queue.wake();

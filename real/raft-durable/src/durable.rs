@@ -15,6 +15,7 @@ use raft::{
     state::Core,
     timing::APPEND_BYTES_MAX,
 };
+use raft_disk::NewSnapshot;
 use tarpc::context;
 use tokio::task::JoinError;
 
@@ -57,7 +58,7 @@ impl DurableRaft {
     /// is compacted afterwards.
     pub fn snapshot(&self, index: Index, snapshot: impl Into<Bytes>) {
         if self.persister().is_on_disk() {
-            tokio::spawn(self.clone().write_snapshot(index, snapshot.into()));
+            tokio::spawn(self.clone().write_snapshot(index, NewSnapshot::Whole(snapshot.into())));
         } else {
             self.lab.snapshot(index, snapshot);
         }
@@ -69,6 +70,14 @@ impl DurableRaft {
     /// # Cancel safety
     /// Once the future has been polled, the snapshot is saved even if the future is dropped.
     pub async fn save_snapshot(&self, index: Index, snapshot: Bytes) {
+        self.save_snapshot_from(index, NewSnapshot::Whole(snapshot)).await;
+    }
+
+    /// Like [`DurableRaft::save_snapshot`], but also accepts a snapshot in parts.
+    ///
+    /// # Cancel safety
+    /// The same as for [`DurableRaft::save_snapshot`].
+    pub async fn save_snapshot_from(&self, index: Index, snapshot: NewSnapshot) {
         let saved = tokio::spawn(self.clone().write_snapshot(index, snapshot)).await;
         if let Err(Ok(panic)) = saved.map_err(JoinError::try_into_panic) {
             resume_unwind(panic);
@@ -76,18 +85,18 @@ impl DurableRaft {
     }
 
     /// Writes the service's snapshot to the disk, and compacts the log once it is durable.
-    async fn write_snapshot(self, index: Index, snapshot: Bytes) {
+    async fn write_snapshot(self, index: Index, snapshot: NewSnapshot) {
         let Status { first_index, last_applied, .. } = self.lab.inspect(Core::status);
         // Ignore an older snapshot, which would replace the newest one in the disk's queue.
         let newest = &self.state.newest_snapshot;
         if self.lab.is_killed()
             || !(first_index..=last_applied).contains(&index)
             || newest.fetch_max(index, Ordering::AcqRel) >= index
-            || !self.wait_for_followers(index, snapshot.len()).await
+            || !self.wait_for_followers(index, snapshot.size()).await
         {
             return;
         }
-        if let Some(snapshot) = self.persister().prepared(snapshot).await {
+        if let Some(snapshot) = self.persister().prepared_from(snapshot).await {
             self.lab.snapshot(index, snapshot);
         }
     }

@@ -91,3 +91,68 @@ async fn a_new_leader_counts_the_entries_that_it_has_not_applied() {
     let server = start_leader(&open(&folder, LIMIT)).await;
     assert!(refusal_of(&server, set(2, 7000)).await.is_some());
 }
+
+/// A store that panics if its snapshot is encoded as a whole.
+#[derive(Default)]
+struct OnlyInParts(Kv);
+
+impl StateMachine for OnlyInParts {
+    const SESSIONS: Option<Tag> = Kv::SESSIONS;
+
+    type Command = Command;
+    type Output = String;
+
+    fn apply(&mut self, command: Command) -> String {
+        self.0.apply(command)
+    }
+
+    fn snapshot(&self, _: &mut Vec<u8>) {
+        panic!("a large snapshot must be encoded in parts");
+    }
+
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        self.0.restore(from)
+    }
+}
+
+impl DurableMachine for OnlyInParts {
+    const HAS_FROZEN_FORMAT: bool = true;
+
+    fn copy(&self) -> Option<Self> {
+        self.0.copy().map(OnlyInParts)
+    }
+
+    fn take_snapshot_parts(&mut self) -> Option<SnapshotParts> {
+        self.0.take_snapshot_parts()
+    }
+
+    fn bytes(&self) -> Option<usize> {
+        self.0.bytes()
+    }
+}
+
+#[tokio::test]
+async fn a_large_snapshot_is_saved_in_parts_with_the_same_bytes() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (persister, end) = (open(&folder, 1 << 30), Network::new(1, Latency::None).make_end("me"));
+    let machine = ExactlyOnce::<OnlyInParts>::default();
+    let server = kvraft_durable::DurableRsm::on_storage(
+        vec![end.client()],
+        0,
+        persister.clone(),
+        Some(1 << 20),
+        machine,
+    );
+    let mut state = server.raft().lab().watch_state();
+    state.wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
+    server.submit(set(1, 3 << 20)).await.expect("the server is the leader");
+    while persister.snapshot_size() == 0 {
+        assert!(server.raft().get_state().1, "the server has stopped");
+        sleep(Duration::from_millis(20)).await;
+    }
+    let (mut expected, mut whole) = (ExactlyOnce::<Kv>::default(), Vec::new());
+    expected.apply(set(1, 3 << 20));
+    expected.snapshot(&mut whole);
+    assert!(persister.read_snapshot() == whole);
+    server.kill();
+}

@@ -6,8 +6,9 @@
 
 mod bucket;
 
-use std::{collections::BTreeMap, fmt, ops::Range, sync::Arc};
+use std::{collections::BTreeMap, fmt, iter, mem, ops::Range, sync::Arc};
 
+use bytes::Bytes;
 use labgob::{DecodeError, Decoder, EncodeError, Tag};
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
@@ -22,6 +23,10 @@ pub(crate) const BUCKETS: u64 = 1 << 14;
 /// The maximum number of bytes that a snapshot needs to encode the lengths of one key and its
 /// value.
 pub(crate) const PAIR_OVERHEAD_BYTES: usize = 10;
+
+/// A part of a snapshot ends with the bucket that takes it to this size. Most parts then fit into
+/// one of the disk's slices of 2 MiB.
+const SNAPSHOT_PART_BYTES: usize = 1792 << 10;
 
 /// The type tag of the map in a snapshot. It must keep the name `HashMap`, because existing
 /// snapshots contain that tag.
@@ -98,6 +103,28 @@ impl Values {
     /// Appends the map to a snapshot.
     pub(crate) fn write(&self, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         VALUES_TAG.encode_into(self, out)
+    }
+
+    /// Returns the bytes of [`Values::write`] in parts. Each bucket is released once it is encoded,
+    /// so that a later write to the original map need not copy it.
+    pub(crate) fn into_snapshot_parts(self) -> impl Iterator<Item = Bytes> + Send {
+        // A map is encoded as its length, followed by its pairs.
+        let mut part = VALUES_TAG.encode(&(self.len() as u64)).expect("a number can be encoded");
+        let mut buckets = self.buckets.into_values();
+        iter::from_fn(move || {
+            part.reserve(SNAPSHOT_PART_BYTES + SNAPSHOT_PART_BYTES / 8);
+            while part.len() < SNAPSHOT_PART_BYTES
+                && let Some(bucket) = buckets.next()
+            {
+                for pair in bucket.iter() {
+                    let start = part.len();
+                    VALUES_TAG.encode_into(&pair, &mut part).expect("strings can be encoded");
+                    // labgob puts a tag before every value, but a map's pairs have none.
+                    part.drain(start..start + VALUES_TAG.bytes().len());
+                }
+            }
+            (!part.is_empty()).then(|| mem::take(&mut part).into())
+        })
     }
 
     /// Reads what [`Values::write`] has written.
@@ -238,6 +265,21 @@ mod tests {
         assert!(ours.len() == theirs.len() && ours.len() < values.bytes());
         assert_eq!(labgob::decode(&ours).as_ref(), Ok(&map));
         assert_eq!(Values::read(&mut Decoder::new(&theirs)).as_ref(), Ok(&values));
+    }
+
+    #[test]
+    fn the_parts_of_a_snapshot_add_up_to_it_and_release_their_buckets() {
+        for (count, part_count) in [(0, 1), (1000, 3)] {
+            let (mut values, mut whole) = (Values::default(), Vec::new());
+            (0..count).for_each(|key| values.insert(&key.to_string(), &"ü".repeat(key * 4)));
+            values.write(&mut whole).expect("text can be encoded");
+            let parts: Vec<_> = values.clone().into_snapshot_parts().collect();
+            assert!(parts.concat() == whole && parts.len() == part_count, "{}", parts.len());
+            let mut parts = values.clone().into_snapshot_parts();
+            parts.next();
+            let shared = values.buckets.values().filter(|bucket| Arc::strong_count(bucket) > 1);
+            assert!(shared.count() <= values.buckets.len() * 2 / 3);
+        }
     }
 
     /// A restart replays every append in the log, so an append must not copy the whole value. The

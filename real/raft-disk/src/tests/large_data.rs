@@ -73,6 +73,26 @@ fn a_state_larger_than_one_write_chunk_is_stored_intact() {
     }
 }
 
+#[tokio::test]
+async fn a_part_of_a_snapshot_is_encoded_only_when_the_previous_ones_are_in_the_file() {
+    let folder = temporary_folder();
+    let part = |number| Bytes::from(vec![number; 3 * MB]);
+    let (file, (report, lengths)) =
+        (folder.path().join("snapshot-00000002.new"), std::sync::mpsc::channel());
+    let parts = (0..3).map(part).inspect(move |_| {
+        report.send(fs::metadata(&file).map_or(0, |file| file.len() as usize / MB)).ok();
+    });
+    let snapshot = || NewSnapshot::InParts { parts: Box::new(parts.clone()), bytes: 10 * MB };
+    let (persister, whole) = (open_persister(folder.path()), [0, 1, 2].map(part).concat());
+    let durable = persister.prepared_from(snapshot()).await;
+    assert_eq!(lengths.try_iter().collect::<Vec<_>>(), [0, 3, 6]);
+    persister.save(Change { snapshot: durable, ..change("head", 1..1, &[]) });
+    assert!(folder.path().join("snapshot-00000002").exists(), "the snapshot was written twice");
+    drop(persister);
+    assert!(open_persister(folder.path()).read_snapshot() == whole);
+    assert!(Storage::in_memory().prepared_from(snapshot()).await == Some(whole.into()));
+}
+
 /// Fills two logs in a row with obsolete records, and checks that each is replaced.
 #[test]
 fn a_long_log_is_rewritten() {
@@ -119,7 +139,7 @@ fn starting_a_new_log_keeps_an_unfinished_snapshot() {
     let mut journal =
         Journal::start_from_recovered_data(real(), recovered, &state).expect("the write succeeds");
     let snapshot = Bytes::from("snapshot");
-    journal.start_snapshot(snapshot.clone()).expect("the write succeeds");
+    journal.start_snapshot(NewSnapshot::Whole(snapshot.clone())).expect("the write succeeds");
     assert!(!journal.write_slice().expect("the write succeeds"), "there are more slices to come");
     journal.start_new_log(&state, None).expect("the write succeeds");
     journal

@@ -18,7 +18,7 @@ use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use super::{
-    Change, Reason, Storage,
+    Change, NewSnapshot, Reason, Storage,
     files::RealFolder,
     forgetful::{ForgetfulFolder, PowerFailureCountdown},
     frame::{self, LogMetadata, SnapshotFile},
@@ -420,6 +420,14 @@ fn random_change(
     Change { head: format!("head {number}").into(), keep: start..end, append, snapshot }
 }
 
+fn whole_or_in_parts(snapshot: Bytes, rng: &mut SmallRng) -> NewSnapshot {
+    if rng.random() {
+        return NewSnapshot::Whole(snapshot);
+    }
+    let parts = [snapshot.slice(..2), Bytes::new(), snapshot.slice(2..)];
+    NewSnapshot::InParts { parts: Box::new(parts.into_iter()), bytes: rng.random_range(0..60) }
+}
+
 /// Returns the result of an operation, or `None` after the power failure. Panics on any other
 /// error.
 fn none_if_power_failed<T>(outcome: std::io::Result<T>) -> Option<T> {
@@ -463,7 +471,7 @@ fn durable_saves_survive_power_failures() {
                 }
                 if sliced.is_none() && rng.random() {
                     let snapshot = Bytes::from(format!("sliced {}", rng.random::<u32>()));
-                    sliced = Some(disk.queue_snapshot(snapshot));
+                    sliced = Some(disk.queue_snapshot(whole_or_in_parts(snapshot, &mut rng)));
                 }
                 let written = writer.write_next().expect("the queue is not closed");
                 if none_if_power_failed(written).is_none() {

@@ -217,7 +217,12 @@ async fn nothing_is_written_after_a_disk_error() {
         persister.save(change("durable", 0..0, &[]));
         fs::write(folder.path().join("fault"), fault).expect("the write succeeds");
         if is_snapshot {
-            drop(persister.disk().expect("a disk").queue_snapshot("uncertain".into()));
+            drop(
+                persister
+                    .disk()
+                    .expect("a disk")
+                    .queue_snapshot(NewSnapshot::Whole("uncertain".into())),
+            );
         } else {
             persister.save_later(change("uncertain", 0..0, &[]));
         }
