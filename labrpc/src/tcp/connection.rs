@@ -23,9 +23,9 @@ use tokio::{
     time::Instant,
 };
 
-use super::CALL_MAX;
+use super::{CALL_MAX, batching::BatchingTransport};
 use crate::{
-    frames::{LastProgress, Wire, transport},
+    frames::{LastProgress, Wire},
     timeout::{self, idle_timeout},
 };
 
@@ -111,10 +111,10 @@ impl Connection {
     /// Creates a connection that sends its calls over `wire`.
     pub(super) fn with_stream(wire: Box<dyn Wire>) -> Connection {
         let progress = LastProgress::default();
-        let client = client::new(
-            client::Config::default(),
-            transport(wire, MESSAGE_TAG, MESSAGE_TAG, labgob::ENCODED_BYTES_MAX, progress.clone()),
-        );
+        let mut config = client::Config::default();
+        // A shorter queue would only make callers wait, each with its request.
+        config.pending_request_buffer = config.max_in_flight_requests;
+        let client = client::new(config, BatchingTransport::new(wire, progress.clone()));
         Connection {
             channel: client.client,
             dispatch: tokio::spawn(client.dispatch).abort_handle(),

@@ -2,35 +2,48 @@
 
 use std::{
     collections::VecDeque,
+    future::poll_fn,
     io::{self, ErrorKind},
     mem,
     net::SocketAddr,
+    panic::AssertUnwindSafe,
+    pin::pin,
     sync::Arc,
+    task::Poll,
 };
 
 use bytes::Bytes;
-use futures::StreamExt;
+use futures::{
+    FutureExt, StreamExt,
+    future::{Fuse, FusedFuture, join_all},
+};
 use tarpc::{
     ServerError,
     context::Context,
-    server::{BaseChannel, Channel, serve},
+    server::{BaseChannel, Channel, InFlightRequest, serve},
 };
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
     GREETING_MAX, Party,
-    connection::{MESSAGE_TAG, Packet, UNENCODABLE_REPLY},
+    batching::BatchingTransport,
+    connection::{Packet, UNENCODABLE_REPLY},
     greeting,
 };
 use crate::{
     Server,
-    frames::{LastProgress, Wire, accept_with_retry, transport},
+    frames::{LastProgress, Wire, accept_with_retry},
 };
 
 /// A connection whose peer has not sent its greeting yet is closed once this many newer connections
 /// have arrived. Otherwise idle connections could use up the server's file descriptors.
 const CONNECTIONS_AWAITING_GREETING_MAX: usize = 128;
+
+/// The limits of a batch of requests, in number and in size. A larger request is a batch of its own,
+/// so that decoding it delays no other request.
+const BATCH_REQUESTS_MAX: usize = 64;
+const BATCH_BYTES_MAX: usize = 64 << 10;
 
 /// Waits for the next connection, and returns it with the client's address. Retries after errors,
 /// such as running out of file descriptors.
@@ -76,7 +89,9 @@ impl Listener {
         self.address
     }
 
-    /// Serves requests forever. Each connection and each request runs in its own task.
+    /// Serves requests forever. The requests that arrive together on a connection are handled
+    /// concurrently in one task. A handler that waits delays no other call. A handler that blocks
+    /// its thread delays the calls that arrived with it, so use `spawn_blocking` for long work.
     ///
     /// # Cancel safety
     /// Dropping the future closes the listening socket and all its connections, so that clients
@@ -140,34 +155,81 @@ async fn serve_connection(
 }
 
 /// Dispatches the requests that arrive on a connection.
+///
+/// Requests that arrive together share a task, so they all start before any task that they wake.
+/// With a task for each request, Raft would save and send each command on its own.
 pub(super) async fn serve_requests(
     wire: Box<dyn Wire>,
     name: &str,
     server: &Arc<Server>,
 ) -> io::Result<()> {
-    let mut requests = BaseChannel::with_defaults(transport(
-        wire,
-        MESSAGE_TAG,
-        MESSAGE_TAG,
-        labgob::ENCODED_BYTES_MAX,
-        LastProgress::default(),
-    ))
-    .requests();
+    let transport = BatchingTransport::new(wire, LastProgress::default());
+    let mut requests = BaseChannel::with_defaults(transport).requests();
     let mut pieces = PartialRequest::default();
-    while let Some(request) = requests.next().await {
-        let request = match request {
-            // Most clients close the connection without a TLS shutdown, which TLS reports as an
-            // error.
-            Err(error) if is_disconnect(&error) => return Ok(()),
-            request => request
-                .map_err(|error| io::Error::other(format!("{name}: {}", root_cause(&error))))?,
-        };
-        let (server, earlier_bytes) = (server.clone(), pieces.add_packet(&request.get().message));
-        tokio::spawn(request.execute(serve(move |context, packet| {
-            handle_packet(server, context, packet, earlier_bytes)
-        })));
+    let served = poll_fn(|context| {
+        let (mut batch, mut batch_bytes) = (Vec::new(), 0);
+        while let Poll::Ready(request) = requests.poll_next_unpin(context) {
+            let request: InFlightRequest<Packet, Bytes> = match request {
+                Some(Ok(request)) => request,
+                end => return Poll::Ready(end.and_then(Result::err)),
+            };
+            let packet = &request.get().message;
+            batch_bytes += packet.bytes.len();
+            if batch.len() == BATCH_REQUESTS_MAX || batch_bytes > BATCH_BYTES_MAX {
+                spawn_batch(mem::take(&mut batch));
+                batch_bytes = packet.bytes.len();
+            }
+            let earlier_bytes = pieces.add_packet(packet);
+            batch.push(Box::pin(answer_request(server.clone(), request, earlier_bytes)));
+        }
+        spawn_batch(batch);
+        Poll::Pending
+    });
+    match served.await {
+        // Most clients close the connection without a TLS shutdown, which TLS reports as an error.
+        Some(error) if !is_disconnect(&error) => {
+            Err(io::Error::other(format!("{name}: {}", root_cause(&error))))
+        }
+        _ => Ok(()),
     }
-    Ok(())
+}
+
+fn spawn_batch(batch: Vec<impl Future<Output = ()> + Send + 'static>) {
+    if !batch.is_empty() {
+        tokio::spawn(join_all(batch));
+    }
+}
+
+/// Handles a packet, and passes the reply to tarpc. As on the simulated network, a handler that has
+/// started runs to completion even if the caller has given up.
+async fn answer_request(
+    server: Arc<Server>,
+    request: InFlightRequest<Packet, Bytes>,
+    earlier_bytes: Option<Vec<u8>>,
+) {
+    // tarpc drops the future of a cancelled call, so that future only borrows the handler.
+    let mut handler = pin!(Fuse::terminated());
+    let mut borrowed = handler.as_mut();
+    let start_handler = move |context, packet| {
+        let reply = handle_packet(server, context, packet, earlier_bytes);
+        borrowed.set(refuse_on_panic(reply).fuse());
+        borrowed
+    };
+    request.execute(serve(start_handler)).await;
+    if !handler.is_terminated() {
+        drop(handler.await);
+    }
+}
+
+/// Turns a panic into a refusal, so that it does not end the other handlers of its task.
+async fn refuse_on_panic(
+    reply: impl Future<Output = Result<Bytes, ServerError>>,
+) -> Result<Bytes, ServerError> {
+    AssertUnwindSafe(reply).catch_unwind().await.unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<String>().map(String::as_str);
+        let text = text.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default();
+        Err(ServerError::new(ErrorKind::InvalidData, format!("the handler panicked: {text}")))
+    })
 }
 
 /// The pieces of a large request that have arrived so far.
@@ -194,8 +256,7 @@ impl PartialRequest {
     }
 }
 
-/// Runs the handler once the last piece of a request has arrived. As on the simulated network, the
-/// handler runs to completion even if the caller has given up.
+/// Runs the handler once the last piece of a request has arrived.
 async fn handle_packet(
     server: Arc<Server>,
     context: Context,
@@ -214,8 +275,7 @@ async fn handle_packet(
         request.extend_from_slice(&bytes);
     }
     let handler = server.dispatch_foreign(&service, context, request).map_err(refused)?;
-    let reply = tokio::spawn(handler).await.map_err(|error| refused(error.to_string()))?;
-    reply.map(Bytes::from).map_err(|problem| ServerError::new(UNENCODABLE_REPLY, problem))
+    handler.await.map(Bytes::from).map_err(|problem| ServerError::new(UNENCODABLE_REPLY, problem))
 }
 
 fn is_disconnect(error: &(dyn std::error::Error + 'static)) -> bool {

@@ -42,6 +42,7 @@
 //! encoded with [`labgob`] and prefixed with its length ([`frames`](crate::frames)). A peer that
 //! sends anything else is disconnected, and the reason is logged.
 
+mod batching;
 mod connection;
 mod greeting;
 mod link;

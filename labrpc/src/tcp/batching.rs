@@ -1,0 +1,93 @@
+//! Writes the messages of concurrent calls with one system call.
+//!
+//! tarpc flushes as soon as its queue is empty, and tokio runs a task that has just been woken
+//! before all others. Without a pause, each message would therefore be written on its own.
+
+use std::{
+    io,
+    pin::Pin,
+    task::{Context, Poll, ready},
+    time::Duration,
+};
+
+use futures::{FutureExt, Sink, SinkExt, Stream, StreamExt};
+use serde::{Serialize, de::DeserializeOwned};
+use tokio::{
+    task::{JoinHandle, yield_now},
+    time::Instant,
+};
+
+use super::connection::MESSAGE_TAG;
+use crate::frames::{LastProgress, Transport, Wire, transport};
+
+/// Once this many bytes are buffered, they are written before another message is accepted.
+const BUFFERED_BYTES_MAX: usize = 64 << 10;
+/// After this time, the next event on the connection ends a pause, even if the thread that runs the
+/// pause is still busy.
+const PAUSE_MAX: Duration = Duration::from_millis(2);
+/// The value of `directions` before a message is sent, if calls are made one at a time.
+const ALTERNATING_DIRECTIONS: u8 = 0b1010_1010;
+
+/// A transport that lets the other ready tasks add their messages before it flushes. It sets no
+/// timer, and does not pause on a connection that carries one call at a time.
+pub(super) struct BatchingTransport<In, Out> {
+    frames: Transport<In, Out>,
+    /// One bit for each of the latest messages, which is 1 if it was sent and 0 if it was received.
+    directions: u8,
+    /// A task that ends when the ready tasks have run, and the time of its start. Yielding in the
+    /// connection's own task would not do, because each further message wakes that task.
+    pause: Option<(JoinHandle<()>, Instant)>,
+}
+
+impl<In: DeserializeOwned, Out: Serialize> BatchingTransport<In, Out> {
+    pub(super) fn new(wire: Box<dyn Wire>, progress: LastProgress) -> Self {
+        let mut frames =
+            transport(wire, MESSAGE_TAG, MESSAGE_TAG, labgob::ENCODED_BYTES_MAX, progress);
+        frames.set_backpressure_boundary(BUFFERED_BYTES_MAX);
+        BatchingTransport { frames, directions: ALTERNATING_DIRECTIONS, pause: None }
+    }
+}
+
+impl<In: DeserializeOwned, Out> Stream for BatchingTransport<In, Out> {
+    type Item = io::Result<In>;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let message = ready!(self.frames.poll_next_unpin(context));
+        self.directions <<= 1;
+        Poll::Ready(message)
+    }
+}
+
+impl<In, Out: Serialize> Sink<Out> for BatchingTransport<In, Out> {
+    type Error = io::Error;
+
+    fn poll_ready(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.frames.poll_ready_unpin(context)
+    }
+
+    fn start_send(mut self: Pin<&mut Self>, message: Out) -> io::Result<()> {
+        if self.frames.write_buffer().is_empty() && self.directions != ALTERNATING_DIRECTIONS {
+            self.pause = Some((tokio::spawn(yield_now()), Instant::now()));
+        }
+        self.directions = (self.directions << 1) | 1;
+        self.frames.start_send_unpin(message)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if let Some((pause, start)) = &mut self.pause
+            && pause.poll_unpin(context).is_pending()
+            && start.elapsed() < PAUSE_MAX
+        {
+            return Poll::Pending;
+        }
+        self.pause = None;
+        self.frames.poll_flush_unpin(context)
+    }
+
+    fn poll_close(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.frames.poll_close_unpin(context)
+    }
+}
+
+#[cfg(test)]
+mod tests;
