@@ -105,7 +105,7 @@ async fn submit_each(commands: &[&str]) -> (Vec<Option<String>>, Vec<Request<Str
     (outputs, requests)
 }
 
-// milestone: 3A a-put-reaches-the-log: send_until_answered, ask_all, ask_leader
+// milestone: 3A a-put-reaches-the-log: send_until_answered, ask_all, ask_leader, request
 /// The clerk tries the servers until one returns the output, and pauses between the rounds.
 #[tokio::test(start_paused = true)]
 async fn the_clerk_retries_until_it_gets_the_output() {

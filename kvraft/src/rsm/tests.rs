@@ -130,7 +130,7 @@ async fn a_follower_starts_no_command() {
     assert_eq!(position, Err(NotLeader), "the result");
 }
 
-// milestone: 3A a-put-reaches-the-log: apply_entry, start
+// milestone: 3A a-put-reaches-the-log: apply_entry, start, answer_caller_at, fail_callers_up_to
 /// A committed command is applied once, and its caller gets the output.
 #[tokio::test(start_paused = true)]
 async fn an_applied_entry_answers_its_caller() {
@@ -153,7 +153,7 @@ async fn a_follower_refuses_a_submitted_command() {
     assert_eq!(result, Ok(Err(NotLeader)), "the result, unless the call times out");
 }
 
-// milestone: 3A a-put-reaches-the-log: submit, start, apply_entry
+// milestone: 3A a-put-reaches-the-log: submit, start, apply_entry, answer_caller_at, fail_callers_up_to
 /// The leader waits until it has applied the command, and returns its output.
 #[tokio::test(start_paused = true)]
 async fn the_leader_returns_the_output_of_a_submitted_command() {

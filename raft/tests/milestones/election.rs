@@ -46,7 +46,7 @@ fn the_timer_expires_a_random_timeout_after_now() {
     assert!(deadlines.len() > 1, "the deadlines\nexpected: different ones\nactual: {deadlines:?}");
 }
 
-// milestone: 2A ask-for-votes: tick, become_candidate, queue_request_vote, reset_election_timer, next_deadline
+// milestone: 2A ask-for-votes: tick, become_candidate, queue_request_vote, reset_election_timer, next_deadline, become_leader_if_elected
 /// A follower starts an election when its timeout has expired, and not before.
 #[test]
 fn an_election_starts_when_the_timeout_expires() {
@@ -59,7 +59,7 @@ fn an_election_starts_when_the_timeout_expires() {
     }
 }
 
-// milestone: 2A ask-for-votes: become_candidate, queue_request_vote, tick, reset_election_timer, next_deadline
+// milestone: 2A ask-for-votes: become_candidate, queue_request_vote, tick, reset_election_timer, next_deadline, become_leader_if_elected
 /// Each election begins the next term, in which the server votes for itself,
 /// resets its timer, and asks every peer for its vote.
 #[test]
@@ -76,7 +76,7 @@ fn a_candidate_begins_a_term_and_asks_every_peer() {
     }
 }
 
-// milestone: 2A ask-for-votes: queue_request_vote, become_candidate, tick, reset_election_timer, next_deadline
+// milestone: 2A ask-for-votes: queue_request_vote, become_candidate, tick, reset_election_timer, next_deadline, become_leader_if_elected
 /// A vote request carries the candidate's term and ID, and the index and term
 /// of the last entry in its log (Figure 2).
 #[test]
@@ -103,7 +103,7 @@ fn only_a_newer_term_is_adopted() {
     }
 }
 
-// milestone: 2A win-an-election: request_vote, observe_term, reset_election_timer
+// milestone: 2A win-an-election: request_vote, observe_term, reset_election_timer, is_up_to_date
 /// In each term, a server votes for the first candidate that asks, even if it
 /// asks again, and for no other (Figure 2).
 #[test]
@@ -228,7 +228,7 @@ fn a_leader_has_no_election_timeout() {
     assert_eq!(role_term_vote(&server), ("leader", 5, Some(ME)), "(role, current_term, voted_for)");
 }
 
-// milestone: 2A send-heartbeats: append_entries, observe_term, reset_election_timer
+// milestone: 2A send-heartbeats: append_entries, observe_term, reset_election_timer, append_missing_entries, conflict_with
 /// A server that hears from the leader of its term follows it, keeps its vote,
 /// and resets its election timer.
 #[test]
@@ -257,7 +257,7 @@ fn a_leader_that_steps_down_resets_its_timer() {
     assert_eq!(timer_was_reset(&server), true, "whether the timer is reset");
 }
 
-// milestone: 2A replace-a-lost-leader: append_entries, observe_term
+// milestone: 2A replace-a-lost-leader: append_entries, observe_term, append_missing_entries, conflict_with
 /// A leader steps down when it hears from the leader of a newer term.
 #[test]
 fn a_newer_term_in_a_heartbeat_is_adopted() {
@@ -268,7 +268,7 @@ fn a_newer_term_in_a_heartbeat_is_adopted() {
     assert_eq!(reply.term, 6, "the reply's term");
 }
 
-// milestone: 2A replace-a-lost-leader: append_entries_reply, observe_term
+// milestone: 2A replace-a-lost-leader: append_entries_reply, observe_term, advance_match_index
 /// A leader steps down if a reply has a newer term, and only then.
 #[test]
 fn a_newer_term_in_an_append_reply_is_adopted() {
@@ -293,7 +293,7 @@ fn a_newer_term_in_a_vote_reply_is_adopted() {
     assert_eq!(role_term_vote(&server), ("follower", 6, None), "(role, current_term, voted_for)");
 }
 
-// milestone: 2A ignore-old-messages: request_vote, observe_term, reset_election_timer
+// milestone: 2A ignore-old-messages: request_vote, observe_term, reset_election_timer, is_up_to_date
 /// A server refuses a candidate of an older term, and resets its election timer
 /// only when it grants its vote.
 #[test]
@@ -325,7 +325,7 @@ fn votes_of_a_finished_election_do_not_count() {
     }
 }
 
-// milestone: 2A ignore-old-messages: append_entries, observe_term
+// milestone: 2A ignore-old-messages: append_entries, observe_term, append_missing_entries, conflict_with
 /// A heartbeat from an older term is rejected with our term, and changes
 /// neither the role nor the election timer.
 #[test]

@@ -66,7 +66,7 @@ async fn start_returns_the_index_and_the_term() {
     }
 }
 
-// milestone: 2B commit-on-the-leader: append_missing_entries, append_entries, observe_term
+// milestone: 2B commit-on-the-leader: append_missing_entries, append_entries, observe_term, conflict_with
 /// A follower stores each entry at its index, so a request that arrives twice
 /// does no harm.
 #[test]
@@ -90,7 +90,7 @@ fn entries_are_stored_at_their_indices() {
     assert_eq!(server.log().entry(4), entries(4, &[5]).first(), "entry 4");
 }
 
-// milestone: 2B commit-on-the-leader: append_entries, append_missing_entries, observe_term
+// milestone: 2B commit-on-the-leader: append_entries, append_missing_entries, observe_term, conflict_with
 /// A follower acknowledges the entries of the current leader, and rejects those
 /// that were sent in an older term.
 #[test]
@@ -232,7 +232,7 @@ fn a_request_carries_the_commit_index() {
     assert_eq!(append_args_of(&message).leader_commit, 3, "leader_commit");
 }
 
-// milestone: 2B deliver-on-every-server: append_entries, append_missing_entries, observe_term
+// milestone: 2B deliver-on-every-server: append_entries, append_missing_entries, observe_term, conflict_with
 /// A follower commits the entries that the leader has committed, and no others.
 #[test]
 fn a_follower_adopts_the_leaders_commit_index() {
@@ -290,7 +290,7 @@ fn a_request_is_rejected_unless_the_previous_entry_matches() {
     }
 }
 
-// milestone: 2B catch-up: append_entries, conflict_with
+// milestone: 2B catch-up: append_entries, conflict_with, last_index_of_term_at_most
 /// A rejected request from the current leader resets the election timer, but
 /// stores and commits nothing.
 #[test]
@@ -320,7 +320,7 @@ fn the_leader_backs_up_until_the_logs_match() {
     }
 }
 
-// milestone: 2B replace-conflicting-entries: append_missing_entries, append_entries, conflict_with
+// milestone: 2B replace-conflicting-entries: append_missing_entries, append_entries, conflict_with, last_index_of_term_at_most
 /// A follower deletes an entry that conflicts with a new one, and all that
 /// follow it. Without a conflict, it deletes nothing.
 #[test]
@@ -342,7 +342,7 @@ fn only_conflicting_entries_are_deleted() {
     }
 }
 
-// milestone: 2B replace-conflicting-entries: append_entries, append_missing_entries, conflict_with
+// milestone: 2B replace-conflicting-entries: append_entries, append_missing_entries, conflict_with, last_index_of_term_at_most
 /// A follower commits no further than the request's last entry, and never
 /// lowers its commit index.
 #[test]

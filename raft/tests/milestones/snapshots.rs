@@ -134,10 +134,12 @@ fn a_request_may_begin_inside_the_snapshot() {
 /// first entries.
 #[test]
 fn the_last_index_of_a_term_is_found_after_a_snapshot() {
-    let log = Log::restore(4, 2, entries(5, &[3, 3, 5]));
-    for (index, term, expected) in [(7, 5, 7), (7, 4, 6), (5, 3, 5), (7, 2, 4), (4, 2, 4)] {
+    let log = Log::restore(4, 2, entries(5, &[4, 4, 6]));
+    for (index, term, expected) in
+        [(7, 6, 7), (7, 5, 6), (5, 4, 5), (7, 3, 4), (7, 2, 4), (4, 2, 4)]
+    {
         println!(
-            "input: the snapshot ends with term 2 at index 4, and the terms [3, 3, 5] follow; \
+            "input: the snapshot ends with term 2 at index 4, and the terms [4, 4, 6] follow; \
              index = {index}, term = {term}"
         );
         assert_eq!(log.last_index_of_term_at_most(index, term), expected, "the result");

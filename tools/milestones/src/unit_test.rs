@@ -34,6 +34,14 @@ impl UnitTest {
         marks.map(|index| Self::parse(&lines[index..], index + 1, lab).ok_or(index + 1)).collect()
     }
 
+    /// Returns how many of the test's functions the learner has written by the end of its milestone.
+    pub fn count_written_functions(&self) -> usize {
+        let own = Guide::of(self.step, self.milestone);
+        let guides = self.step.lab().steps().flat_map(Guide::all_of).map(|(_, guide)| guide);
+        let later = guides.skip_while(|guide| Some(*guide) != own).skip(1).flat_map(|it| it.writes);
+        self.functions.len() - later.filter(|it| self.functions.contains(it)).count()
+    }
+
     /// Parses the test whose mark is the first of `lines`, and has the line number `first_line`.
     fn parse(lines: &[&str], first_line: usize, lab: &Lab) -> Option<Self> {
         let (place, names) = lines[0].strip_prefix(UNIT_TEST_MARK)?.split_once(':')?;

@@ -24,6 +24,8 @@ pub(super) struct UnitTestProgram {
     executable: PathBuf,
     /// The lab's folder, in which cargo would start the tests too.
     folder: PathBuf,
+    /// The same folder, relative to the workspace.
+    lab_folder: &'static str,
     /// The names of all tests, with their modules.
     paths: Vec<String>,
 }
@@ -63,7 +65,12 @@ impl UnitTestProgram {
         let listing = String::from_utf8_lossy(&listing);
         let paths = listing.lines().filter_map(|line| line.strip_suffix(": test"));
         let paths = paths.map(str::to_owned).collect();
-        Ok(Ok(Self { executable, folder: root.join(lab.solution_folder), paths }))
+        Ok(Ok(Self {
+            executable,
+            folder: root.join(lab.solution_folder),
+            lab_folder: lab.solution_folder,
+            paths,
+        }))
     }
 
     /// Runs the tests with these names. Returns those that fail, and why the rest has no result.
@@ -71,23 +78,28 @@ impl UnitTestProgram {
         &self,
         names: &[&str],
     ) -> io::Result<(Vec<(String, Panic)>, Option<NoResult>)> {
-        let (printed, has_ended) = self.output_of(names).await?;
+        let (mut printed, mut has_ended) = self.output_of(names, false).await?;
+        // Only a backtrace, which takes longer than all tests, leads from a library to the lab.
+        if failures(&printed, self.lab_folder).iter().any(|(_, it)| it.file.starts_with('/')) {
+            (printed, has_ended) = self.output_of(names, true).await?;
+        }
         if has_ended && (printed.is_empty() || printed.contains("\ntest result: ")) {
-            return Ok((failures(&printed), None));
+            return Ok((failures(&printed, self.lab_folder), None));
         }
         // The program reports its failures only at its end, so repeat the tests that have failed.
         let failed = started_tests(&printed).filter(|(_, result)| result.ends_with("FAILED"));
-        let (again, _) = self.output_of(&failed.map(|(name, _)| name).collect::<Vec<_>>()).await?;
+        let (again, _) =
+            self.output_of(&failed.map(|(name, _)| name).collect::<Vec<_>>(), true).await?;
         let last =
             started_tests(&printed).last().map(|(name, _)| name.to_owned()).unwrap_or_default();
         Ok((
-            failures(&again),
+            failures(&again, self.lab_folder),
             Some(if has_ended { NoResult::Crashed(last) } else { NoResult::Hangs(last) }),
         ))
     }
 
     /// Returns what the tests with these names print, and whether their process has ended in time.
-    async fn output_of(&self, names: &[&str]) -> io::Result<(String, bool)> {
+    async fn output_of(&self, names: &[&str], has_backtraces: bool) -> io::Result<(String, bool)> {
         let paths: Vec<_> = self.paths.iter().filter(|it| names.contains(&name_of(it))).collect();
         if paths.is_empty() {
             return Ok((String::new(), true));
@@ -95,7 +107,9 @@ impl UnitTestProgram {
         let mut command = Command::new("sh");
         command.args(["-c", WITH_LIMITS]).arg(&self.executable);
         command.args(["--test-threads=1", "--color=never", "--exact"]).args(paths);
-        command.env("RUST_BACKTRACE", "0").env_remove("RUST_TEST_NOCAPTURE");
+        command
+            .env("RUST_BACKTRACE", u8::from(has_backtraces).to_string())
+            .env_remove("RUST_TEST_NOCAPTURE");
         command.current_dir(&self.folder);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
         // Dropping the group kills the process.
@@ -118,23 +132,21 @@ fn started_tests(printed: &str) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Returns the name and the panic of each failed test in the output of a test program.
-fn failures(printed: &str) -> Vec<(String, Panic)> {
+fn failures(printed: &str, lab_folder: &str) -> Vec<(String, Panic)> {
     let (reports, _summary) = printed.rsplit_once("\nfailures:\n").unwrap_or_default();
     let reports = reports.split("\n---- ").filter_map(|it| it.split_once(" stdout ----\n"));
-    reports.map(|(path, report)| (name_of(path).to_owned(), first_panic(report))).collect()
+    reports
+        .map(|(path, report)| (name_of(path).to_owned(), first_panic(report, lab_folder)))
+        .collect()
 }
 
 /// Parses the output of one failed test. A later panic, for example of the test after one of its
 /// tasks has panicked, is only a consequence of the first.
-fn first_panic(report: &str) -> Panic {
-    let location_in = |line: &str| {
-        let (_, location) = line.strip_prefix("thread '")?.split_once(" panicked at ")?;
-        let mut fields = location.rsplitn(4, ':').skip(2);
-        Some((fields.next()?.parse().ok()?, fields.next()?.to_owned()))
-    };
+fn first_panic(report: &str, lab_folder: &str) -> Panic {
     let (mut panic, mut lines) = (Panic::default(), report.lines());
     for line in lines.by_ref() {
-        if let Some(location) = location_in(line) {
+        let heading = line.strip_prefix("thread '").and_then(|it| it.split_once(" panicked at "));
+        if let Some(location) = heading.and_then(|(_, place)| parse_location(place)) {
             (panic.line, panic.file) = location;
             break;
         } else if let Some(input) = line.strip_prefix(INPUT_PREFIX) {
@@ -143,8 +155,23 @@ fn first_panic(report: &str) -> Panic {
             panic.prints.push(line.to_owned());
         }
     }
-    let message = lines.take_while(|line| !line.is_empty() && !line.starts_with("note: run with"));
-    Panic { message: message.collect::<Vec<_>>().join("\n"), ..panic }
+    let is_end = |line: &str| {
+        line.is_empty()
+            || ["note: run with", "stack backtrace:"].iter().any(|it| line.starts_with(it))
+    };
+    panic.message = lines.by_ref().take_while(|line| !is_end(line)).collect::<Vec<_>>().join("\n");
+    // A backtrace names the files below the working directory relative to it.
+    let frame = lines.find_map(|line| parse_location(line.trim().strip_prefix("at ./")?));
+    if let Some((line, file)) = frame.filter(|_| panic.file.starts_with('/')) {
+        (panic.line, panic.file) = (line, format!("{lab_folder}/{file}"));
+    }
+    panic
+}
+
+/// Returns the line and the file in a text such as `src/log.rs:12:5`.
+fn parse_location(location: &str) -> Option<(u32, String)> {
+    let mut fields = location.trim_end_matches(':').rsplitn(3, ':').skip(1);
+    Some((fields.next()?.parse().ok()?, fields.next()?.to_owned()))
 }
 
 #[cfg(test)]
@@ -166,7 +193,16 @@ mod tests {
             line: 12,
             message: "too\nlarge".into(),
         };
-        assert_eq!(failures(printed), [("one".to_owned(), expected)]);
+        assert_eq!(failures(printed, "raft"), [("one".to_owned(), expected)]);
         assert_eq!(Vec::from_iter(started_tests(printed)), [("one", " FAILED"), ("two", " ok")]);
+    }
+
+    #[test]
+    fn a_panic_in_a_library_is_placed_at_the_line_of_the_lab() {
+        let report = "thread 'a' (7) panicked at /rustc/core/time.rs:9:1:\noverflow\n\
+            stack backtrace:\n  0: sub\n    at /rustc/core/time.rs:9:1\n\
+            1: tick\n    at ./src/rules.rs:20:3\n  2: a\n    at ./tests/a.rs:5:1\n";
+        let Panic { file, line, message, .. } = first_panic(report, "raft");
+        assert_eq!((&*file, line, &*message), ("raft/src/rules.rs", 20, "overflow"));
     }
 }

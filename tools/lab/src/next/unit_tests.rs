@@ -150,20 +150,22 @@ impl UnitTests {
 fn choose(failures: &[UnitFailure], was_reached: impl Fn(Place) -> bool) -> Option<&UnitFailure> {
     let is_unspecific =
         |it: &UnitFailure| (it.unwritten.is_some(), it.panic.message.contains(SET_UP_WORDS));
-    let rank = |it: &&UnitFailure| (is_unspecific(it), it.place.order(), it.test.functions.len());
+    let rank = |it: &&UnitFailure| {
+        (is_unspecific(it), it.place.order(), it.test.count_written_functions())
+    };
     let first = failures.iter().min_by_key(rank)?;
     let is_called_by_first = |later: &&UnitFailure| {
         let [own, of_first] = [later, first].map(|it| &it.test.functions[0]);
-        if later.needs(of_first) {
-            // Both tests call both functions, so suspect the one that has never passed.
-            later.place.is_new_function(own) && !was_reached(later.place)
-        } else {
-            first.needs(own)
-        }
+        // If both tests call both functions, suspect the one that has never passed.
+        let is_suspect = !later.needs(of_first) || !was_reached(later.place);
+        first.needs(own) && later.place.is_new_function(own) && is_suspect
     };
     let later =
         failures.iter().filter(|it| it.place != first.place && is_unspecific(it) == (false, false));
-    later.filter(is_called_by_first).min_by_key(|it| it.test.functions.len()).or(Some(first))
+    later
+        .filter(is_called_by_first)
+        .min_by_key(|it| it.test.count_written_functions())
+        .or(Some(first))
 }
 
 /// Returns the function whose `todo!` has caused the panic, if one has.
