@@ -174,12 +174,13 @@ pub(super) async fn serve_requests(
                 end => return Poll::Ready(end.and_then(Result::err)),
             };
             let packet = &request.get().message;
-            batch_bytes += packet.bytes.len();
+            let earlier_bytes = pieces.add_packet(packet);
+            let request_bytes = packet.bytes.len() + earlier_bytes.as_ref().map_or(0, Vec::len);
+            batch_bytes += request_bytes;
             if batch.len() == BATCH_REQUESTS_MAX || batch_bytes > BATCH_BYTES_MAX {
                 spawn_batch(mem::take(&mut batch));
-                batch_bytes = packet.bytes.len();
+                batch_bytes = request_bytes;
             }
-            let earlier_bytes = pieces.add_packet(packet);
             batch.push(Box::pin(answer_request(server.clone(), request, earlier_bytes)));
         }
         spawn_batch(batch);

@@ -129,8 +129,9 @@ impl<S: DurableMachine> DurableMachine for ExactlyOnce<S> {
         let (machine, sessions) = self.parts_mut();
         let (parts, sessions) = (machine.take_snapshot_parts()?, mem::take(sessions));
         let tag = S::SESSIONS.unwrap_or_else(Tag::of::<Sessions<S::Output>>);
-        let encode = move || tag.encode(&sessions).expect("sessions can be encoded").into();
-        Some(Box::new(iter::once_with(encode).chain(parts)))
+        // The table may be too large to be encoded between two saves, so encode it now.
+        let table = tag.encode(&sessions).expect("sessions can be encoded");
+        Some(Box::new(iter::once(table.into()).chain(parts)))
     }
 
     fn bytes(&self) -> Option<usize> {

@@ -263,19 +263,19 @@ impl<S: DurableMachine> DurableRsm<S> {
             tracing::warn!("the store is too large for a snapshot, so delete some keys");
             return;
         }
-        if S::HAS_FROZEN_FORMAT
-            && let Some(bytes @ LARGE_DATA_THRESHOLD_BYTES..) = copy.bytes()
-            && let Some(parts) = copy.take_snapshot_parts()
-        {
-            let snapshot = NewSnapshot::InParts { parts, bytes };
-            snapshots.saving =
-                Some(tokio::spawn(async move { raft.save_snapshot_from(index, snapshot).await }));
-            return;
-        }
         let encode = snapshots.next_encoder();
+        let prepare = move || {
+            if S::HAS_FROZEN_FORMAT
+                && let Some(bytes @ LARGE_DATA_THRESHOLD_BYTES..) = copy.bytes()
+                && let Some(parts) = copy.take_snapshot_parts()
+            {
+                return NewSnapshot::InParts { parts, bytes };
+            }
+            NewSnapshot::Whole(encode(&mut copy))
+        };
         snapshots.saving = Some(tokio::spawn(async move {
-            let snapshot = raft.persister().run_blocking(move || encode(&mut copy)).await;
-            raft.save_snapshot(index, snapshot).await;
+            let snapshot = raft.persister().run_blocking(prepare).await;
+            raft.save_snapshot_from(index, snapshot).await;
         }));
     }
 
