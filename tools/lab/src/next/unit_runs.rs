@@ -78,31 +78,37 @@ impl UnitTestProgram {
         &self,
         names: &[&str],
     ) -> io::Result<(Vec<(String, Panic)>, Option<NoResult>)> {
-        let (mut printed, mut has_ended) = self.output_of(names, false).await?;
-        // Only a backtrace, which takes longer than all tests, leads from a library to the lab.
-        if failures(&printed, self.lab_folder).iter().any(|(_, it)| it.file.starts_with('/')) {
-            (printed, has_ended) = self.output_of(names, true).await?;
+        let Some((printed, has_ended)) = self.output_of(names, false).await? else {
+            return Ok((Vec::new(), None));
+        };
+        let is_complete = has_ended && printed.contains("\ntest result: ");
+        let mut found = failures(&printed, self.lab_folder);
+        // The program reports its failures only at its end. Only a backtrace, which takes longer
+        // than all tests, leads from a panic in a library to the lab.
+        if !is_complete || found.iter().any(|(_, panic)| panic.file.starts_with('/')) {
+            let failed = started_tests(&printed).filter(|(_, result)| result.ends_with("FAILED"));
+            let failed: Vec<_> = failed.map(|(name, _)| name).collect();
+            let (again, _) = self.output_of(&failed, is_complete).await?.unwrap_or_default();
+            found = Some(failures(&again, self.lab_folder))
+                .filter(|it| !it.is_empty())
+                .unwrap_or(found);
         }
-        if has_ended && (printed.is_empty() || printed.contains("\ntest result: ")) {
-            return Ok((failures(&printed, self.lab_folder), None));
-        }
-        // The program reports its failures only at its end, so repeat the tests that have failed.
-        let failed = started_tests(&printed).filter(|(_, result)| result.ends_with("FAILED"));
-        let (again, _) =
-            self.output_of(&failed.map(|(name, _)| name).collect::<Vec<_>>(), true).await?;
         let last =
             started_tests(&printed).last().map(|(name, _)| name.to_owned()).unwrap_or_default();
-        Ok((
-            failures(&again, self.lab_folder),
-            Some(if has_ended { NoResult::Crashed(last) } else { NoResult::Hangs(last) }),
-        ))
+        let problem = if has_ended { NoResult::Crashed(last) } else { NoResult::Hangs(last) };
+        Ok((found, (!is_complete).then_some(problem)))
     }
 
     /// Returns what the tests with these names print, and whether their process has ended in time.
-    async fn output_of(&self, names: &[&str], has_backtraces: bool) -> io::Result<(String, bool)> {
+    /// Returns `None` if the program has none of them.
+    async fn output_of(
+        &self,
+        names: &[&str],
+        has_backtraces: bool,
+    ) -> io::Result<Option<(String, bool)>> {
         let paths: Vec<_> = self.paths.iter().filter(|it| names.contains(&name_of(it))).collect();
         if paths.is_empty() {
-            return Ok((String::new(), true));
+            return Ok(None);
         }
         let mut command = Command::new("sh");
         command.args(["-c", WITH_LIMITS]).arg(&self.executable);
@@ -116,7 +122,7 @@ impl UnitTestProgram {
         let (mut child, _group) = family::start(&mut command)?;
         let (mut output, mut printed) = (child.stdout.take().expect("it is piped"), Vec::new());
         let ending = timeout(TIME_MAX, output.read_to_end(&mut printed)).await;
-        Ok((String::from_utf8_lossy(&printed).into_owned(), ending.is_ok()))
+        Ok(Some((String::from_utf8_lossy(&printed).into_owned(), ending.is_ok())))
     }
 }
 

@@ -155,9 +155,9 @@ fn choose(failures: &[UnitFailure], was_reached: impl Fn(Place) -> bool) -> Opti
     };
     let first = failures.iter().min_by_key(rank)?;
     let is_called_by_first = |later: &&UnitFailure| {
-        let [own, of_first] = [later, first].map(|it| &it.test.functions[0]);
-        // If both tests call both functions, suspect the one that has never passed.
-        let is_suspect = !later.needs(of_first) || !was_reached(later.place);
+        let (own, others) = later.test.functions.split_first().expect("a mark has a function");
+        // If the tests share more functions, any may be wrong. Suspect one that has never passed.
+        let is_suspect = !others.iter().any(|it| first.needs(it)) || !was_reached(later.place);
         first.needs(own) && later.place.is_new_function(own) && is_suspect
     };
     let later =
