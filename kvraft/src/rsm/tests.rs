@@ -94,7 +94,7 @@ impl TestServer {
     }
 }
 
-// milestone: 3A a-put-reaches-the-log: start
+// milestone: 3A a-put-reaches-the-log: start, fail_callers_of_lost_leadership
 /// The leader appends the command to its log, and registers the caller with that entry, its index
 /// and its term.
 #[tokio::test(start_paused = true)]
@@ -130,7 +130,7 @@ async fn a_follower_starts_no_command() {
     assert_eq!(position, Err(NotLeader), "the result");
 }
 
-// milestone: 3A a-put-reaches-the-log: apply_entry, start, answer_caller_at, fail_callers_up_to
+// milestone: 3A a-put-reaches-the-log: apply_entry, start, answer_caller_at, fail_callers_up_to, fail_callers_of_lost_leadership
 /// A committed command is applied once, and its caller gets the output.
 #[tokio::test(start_paused = true)]
 async fn an_applied_entry_answers_its_caller() {
@@ -153,7 +153,7 @@ async fn a_follower_refuses_a_submitted_command() {
     assert_eq!(result, Ok(Err(NotLeader)), "the result, unless the call times out");
 }
 
-// milestone: 3A a-put-reaches-the-log: submit, start, apply_entry, answer_caller_at, fail_callers_up_to
+// milestone: 3A a-put-reaches-the-log: submit, start, apply_entry, answer_caller_at, fail_callers_up_to, fail_callers_of_lost_leadership
 /// The leader waits until it has applied the command, and returns its output.
 #[tokio::test(start_paused = true)]
 async fn the_leader_returns_the_output_of_a_submitted_command() {

@@ -94,7 +94,7 @@ async fn pulled_value(server: &ShardKvServer) -> Option<String> {
     Some(SHARD.decode::<Shard>(&bytes).map_or("not a shard".into(), |data| value_in(&data, 3)))
 }
 
-// milestone: 4B one-group-serves-all-shards: submit, reply_from_output, serve
+// milestone: 4B one-group-serves-all-shards: submit, reply_from_output, serve, reconfigure
 /// The leader sends a clerk's request through the log, and replies with its output.
 #[tokio::test(start_paused = true)]
 async fn the_leader_answers_a_request() {
