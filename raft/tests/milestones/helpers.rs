@@ -70,6 +70,11 @@ pub(crate) fn candidate(term: Term, log: &[Term]) -> Core {
     let mut server = follower(term - 1, log);
     server.tick(ELECTION_TIME);
     drop(server.take_ready(ELECTION_TIME));
+    assert_eq!(
+        (server.status().role, server.status().term),
+        ("candidate", term),
+        "(role, term) after the timeout that sets up this test"
+    );
     server
 }
 
