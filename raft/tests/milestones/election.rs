@@ -46,7 +46,7 @@ fn the_timer_expires_a_random_timeout_after_now() {
     assert!(deadlines.len() > 1, "the deadlines\nexpected: different ones\nactual: {deadlines:?}");
 }
 
-// milestone: 2A ask-for-votes: tick, become_candidate, queue_request_vote, reset_election_timer, next_deadline, become_leader_if_elected
+// milestone: 2A ask-for-votes: tick, become_candidate, queue_request_vote, reset_election_timer, next_deadline
 /// A follower starts an election when its timeout has expired, and not before.
 #[test]
 fn an_election_starts_when_the_timeout_expires() {
@@ -59,7 +59,7 @@ fn an_election_starts_when_the_timeout_expires() {
     }
 }
 
-// milestone: 2A ask-for-votes: become_candidate, queue_request_vote, tick, reset_election_timer, next_deadline, become_leader_if_elected
+// milestone: 2A ask-for-votes: become_candidate, queue_request_vote, tick, reset_election_timer, next_deadline
 /// Each election begins the next term, in which the server votes for itself,
 /// resets its timer, and asks every peer for its vote.
 #[test]
@@ -76,7 +76,7 @@ fn a_candidate_begins_a_term_and_asks_every_peer() {
     }
 }
 
-// milestone: 2A ask-for-votes: queue_request_vote, become_candidate, tick, reset_election_timer, next_deadline, become_leader_if_elected
+// milestone: 2A ask-for-votes: queue_request_vote, become_candidate, tick, reset_election_timer, next_deadline
 /// A vote request carries the candidate's term and ID, and the index and term
 /// of the last entry in its log (Figure 2).
 #[test]
