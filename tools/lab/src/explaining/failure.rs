@@ -184,10 +184,9 @@ impl Report {
             full.extend(commands.iter().map(|(name, line)| format!("    {name}: {line}\n")));
             report.file = save_full_report(job, &full);
         }
-        if let Some(advice) = readable.and_then(|file| time_line_advice(job, file)) {
-            report.trace_line = advice;
-        }
+        let advice = readable.and_then(|file| time_line_advice(job, file));
         Report {
+            trace_line: advice.unwrap_or(report.trace_line),
             explanation,
             timeline_command: timeline_command(job, outcome).filter(|_| last_events.is_some()),
             undiagnosed_trace: trace.filter(|_| {
@@ -234,8 +233,9 @@ impl Report {
             *first = format!("    {message}");
         }
         for part in [Part::Stack, Part::Places] {
-            let is_in_test =
-                |line: &str| caller_in(line).is_some_and(|it| it.0.starts_with("tests/"));
+            let is_in_test = |line: &str| {
+                is_caller(line) && location_in(line).is_some_and(|it| it.0.starts_with("tests/"))
+            };
             self.explanation.lines_mut(part).retain(|line| !is_in_test(line));
         }
     }
@@ -299,15 +299,18 @@ fn explain_failure(
     // The tasks are chosen separately, and the note about skipped checks follows the results.
     let tasks = record.tasks.iter().map(|tasks| &tasks.sentence);
     let elsewhere: Vec<&String> = tasks.chain(&record.unchecked).collect();
-    let is_given =
-        |place: &str| caller_in(place).is_some_and(|(file, line)| is_given_code(file, line));
     let quote = task_lines::quote_panicking_line(record, failure);
     explanation.add(Part::Stack, &quote);
-    for place in
-        failure.places.iter().filter(|place| !elsewhere.contains(place) && !is_given(place))
-    {
+    // Given code matters only if the learner's code has called it.
+    let mut has_shown_own_line = !quote.is_empty() && !is_given_code(&failure.file, failure.line);
+    for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
+        let is_given = location_in(place).map(|(file, line)| is_given_code(file, line));
+        if is_given == Some(true) && has_shown_own_line && is_caller(place) {
+            continue;
+        }
+        has_shown_own_line |= is_given == Some(false);
         // Once the solution's own line is shown, a remark on the panic matters more than a caller.
-        let is_minor = !quote.is_empty() && place.starts_with(Failure::CALLER_PREFIX);
+        let is_minor = !quote.is_empty() && is_caller(place);
         let part = if has_stack(failure) && !is_minor { Part::Stack } else { Part::Places };
         explanation.add(part, &indented(place, 4));
     }
@@ -327,10 +330,15 @@ fn has_stack(failure: &Failure) -> bool {
     failure.kind == FailureKind::Panic || replay::is_cut_short(failure)
 }
 
-/// Returns the file and the line in a sentence that names a caller.
-fn caller_in(place: &str) -> Option<(&str, u32)> {
-    let location = place.trim().strip_prefix(Failure::CALLER_PREFIX)?.split_whitespace().next()?;
-    let (file, line) = location.rsplit_once(':')?;
+/// Returns whether one of a failure's places is the caller of the one before it.
+fn is_caller(place: &str) -> bool {
+    place.trim_start().starts_with(Failure::CALLER_PREFIX)
+}
+
+/// Returns the first file and line in one of a failure's places.
+fn location_in(place: &str) -> Option<(&str, u32)> {
+    let (file, line) =
+        place.split_whitespace().find(|word| word.contains(".rs:"))?.rsplit_once(':')?;
     Some((file, line.parse().ok()?))
 }
 

@@ -16,7 +16,7 @@ use super::{
     requirements::{Place, Subject},
     stop::{Cause, Stop, is_in_earlier_work, may_lack_code},
     unit_screen,
-    unit_tests::{UNIT_TESTS_ID, UnitFailure},
+    unit_tests::{UNIT_TESTS_ID, UnitFailure, UnitTests},
 };
 use crate::{
     explaining::{failure::replay_line, screen::printed_line, source_functions::function_at},
@@ -85,12 +85,14 @@ fn new_task(checker: &Checker, stop: &Stop, then: &str) -> String {
     );
     let below = format!("{}read:   {}\n{then}", forgotten_awaits(place.step.lab()), section(place));
     let start = match &stop.cause {
-        Cause::UnitTest(UnitFailure { unwritten: Some(needed), .. }) => {
-            let first = place.first_unwritten(place.new_functions());
+        Cause::UnitTest(failure) if failure.unwritten.is_some() => {
+            let first = place.first_unwritten(place.new_functions()).filter(|_| stop.is_new);
+            let start = first.as_ref().or(failure.unwritten.as_ref()).map(begin_at);
             // Only the unit tests may keep a learner who does not want the function from going on.
-            let skip = (!stop.is_new).then(|| skip_unit_tests(checker, place));
-            begin_at(first.as_ref().filter(|_| stop.is_new).unwrap_or(needed))
-                + &skip.unwrap_or_default()
+            start
+                .into_iter()
+                .chain((!stop.is_new).then(|| skip_unit_tests(checker, place)))
+                .collect()
         }
         Cause::UnitTest(failure) => unit_screen::describe("So far, ", failure),
         Cause::Run(unmet) if task_has_diagnosis(unmet) => {
@@ -138,7 +140,7 @@ fn failed_run(checker: &Checker, stop: &Stop, unmet: &Unmet, then: &str) -> Stri
 
 fn failed_unit_test(checker: &Checker, stop: &Stop, failure: &UnitFailure) -> String {
     let UnitFailure { place, file, test, panic, .. } = failure;
-    let command = checker.unit_tests.as_ref().map(|tests| tests.command()).unwrap_or_default();
+    let command = checker.unit_tests.as_ref().map(UnitTests::command).unwrap_or_default();
     let number = place.index + 1;
     [
         format!("\nThe task of milestone {number}:\n{}\n", task(*place)),

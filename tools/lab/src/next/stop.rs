@@ -25,7 +25,7 @@ pub(super) struct Stop {
 /// The check that keeps a milestone from being reached.
 pub(super) enum Cause {
     Run(Box<Unmet>),
-    UnitTest(UnitFailure),
+    UnitTest(Box<UnitFailure>),
 }
 
 impl Stop {

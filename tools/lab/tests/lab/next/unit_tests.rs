@@ -116,6 +116,25 @@ fn a_slip_is_named_before_any_simulation_and_an_unwritten_function_gets_its_task
 }
 
 #[test]
+fn a_function_that_is_written_early_hides_no_earlier_task_but_explains_a_failure() {
+    let first = rule_of_milestone(0).2;
+    for (result, code, expected) in
+        [("todo", 0, "Milestone 1 is next."), ("fail", 1, "`observe_term` in ")]
+    {
+        let workspace = guided_workspace();
+        edit(&workspace, "now + 1", "TERM.set(7);", &source(&format!("{first}:*"), result));
+        workspace.write("raft/src/request_vote.rs", "fn queue_request_vote() {}");
+        let rules =
+            fs::read_to_string(workspace.root().join("raft/src/rules.rs")).expect("it exists");
+        workspace.write(
+            "raft/src/rules.rs",
+            &(rules + "fn reset_election_timer() {}\nfn become_candidate() {}\n"),
+        );
+        assert_contains_all(&workspace.expect(code, "next 2A"), &[expected]);
+    }
+}
+
+#[test]
 fn the_simulation_decides_if_the_unit_tests_give_no_result() {
     for (tick, note) in [
         ("missing()", "--test=milestones` does not compile"),
