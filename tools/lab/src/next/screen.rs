@@ -141,9 +141,10 @@ fn failed_run(checker: &Checker, stop: &Stop, unmet: &Unmet, then: &str) -> Stri
 fn failed_unit_test(checker: &Checker, stop: &Stop, failure: &UnitFailure) -> String {
     let UnitFailure { place, file, test, panic, .. } = failure;
     let command = checker.unit_tests.as_ref().map(UnitTests::command).unwrap_or_default();
-    let number = place.index + 1;
+    let Place { step, index, milestone } = place;
     [
-        format!("\nThe task of milestone {number}:\n{}\n", task(*place)),
+        format!("Part {}, {}:\n  [>] {}. {}\n", step.name, step.title, index + 1, milestone.title),
+        format!("\nYour task:\n{}\n", task(*place)),
         unit_screen::describe("", failure),
         unit_screen::last_prints(panic),
         format!("test:   {}:{}\nreplay: {command} {}\n", file.display(), test.line, test.name),
