@@ -177,7 +177,7 @@ fn a_test_run_warns_of_changes_that_grading_ignores() {
         fs::write(here.join(file), text.replace(old, new)).expect("the test owns it");
     };
     edit("raft/Cargo.toml", "futures.workspace = true", "futures = '0.3'\nstrsim = '0.11.1'");
-    edit("raft/Cargo.toml", "[dev-dependencies]", "[dev-dependencies]\nmaud = '0.27'");
+    edit("raft/Cargo.toml", "[dependencies]", "[dev-dependencies]\nmaud = '0.27'\n[dependencies]");
     edit("labrpc/src/lib.rs", "\n", "\r\n");
     assert_eq!(warnings(), [""; 0]);
 
