@@ -94,8 +94,7 @@ fn commands_are_answered_while_a_snapshot_is_made() {
         assert_eq!(persister.snapshot_size(), 0);
         let copies = server.inspect(|counter| Arc::strong_count(&counter.allowed)) - 1;
         assert_eq!(copies, 1, "only one copy may exist, because it can be as large as the store");
-        // Allow only this snapshot, so that no later one replaces it before it is read.
-        allow.send(()).expect("the machine has the receiver");
+        drop(allow);
         while persister.snapshot_size() == 0 {
             submit().await;
         }
@@ -108,7 +107,6 @@ fn commands_are_answered_while_a_snapshot_is_made() {
             .expect("Raft is locked only briefly")
             .first_index;
         assert_eq!(first_index, count + 1, "the log must start right after the snapshot");
-        drop(allow);
         server.kill();
     });
 }
