@@ -39,7 +39,7 @@ pub(super) fn describe(start: &str, failure: &UnitFailure) -> String {
     text += &wrap(&test.sentence, "    ", "    ", TERMINAL_COLUMNS);
     text.extend((!panic.input.is_empty()).then(|| field("input", &panic.input)));
     text += &result(failure);
-    // A placeholder has no fault of the learner's.
+    // Leave out the functions that the learner has not written, which cannot have the slip.
     let written = test.functions[1..].iter().filter(|it| place.first_unwritten(&[**it]).is_none());
     let others: Vec<_> = written.map(|it| format!("`{}`", it.name)).collect();
     text.extend((!others.is_empty()).then(|| field("also uses", &others.join(", "))));
