@@ -2,7 +2,7 @@
 
 use std::{
     pin::pin,
-    sync::{Arc, Mutex, mpsc},
+    sync::{Arc, Mutex, OnceLock, mpsc},
     time::Duration,
 };
 
@@ -44,6 +44,20 @@ impl DurableMachine for Kv {
 struct Counter {
     count: u64,
     allowed: Arc<Mutex<mpsc::Receiver<()>>>,
+    /// A copy needs only one permit, although a server may encode it again to try the snapshot.
+    permit: OnceLock<Option<()>>,
+}
+
+impl Counter {
+    /// Returns a counter, and the sender of its permits. Dropping that allows all snapshots.
+    fn with_permits() -> (Self, mpsc::Sender<()>) {
+        let (allow, allowed) = mpsc::channel();
+        (Self { count: 0, allowed: Arc::new(Mutex::new(allowed)), permit: OnceLock::new() }, allow)
+    }
+
+    fn new() -> Self {
+        Self::with_permits().0
+    }
 }
 
 impl StateMachine for Counter {
@@ -56,8 +70,7 @@ impl StateMachine for Counter {
     }
 
     fn snapshot(&self, out: &mut Vec<u8>) {
-        // An error means that the test has dropped the sender, and no longer blocks snapshots.
-        self.allowed.lock().expect("not poisoned").recv().ok();
+        self.permit.get_or_init(|| self.allowed.lock().expect("not poisoned").recv().ok());
         labgob::encode_into(&self.count, out).expect("a number can be encoded");
     }
 
@@ -69,7 +82,7 @@ impl StateMachine for Counter {
 
 impl DurableMachine for Counter {
     fn copy(&self) -> Option<Self> {
-        Some(Counter { count: self.count, allowed: self.allowed.clone() })
+        Some(Counter { count: self.count, allowed: self.allowed.clone(), permit: OnceLock::new() })
     }
 }
 
@@ -79,8 +92,7 @@ fn commands_are_answered_while_a_snapshot_is_made() {
     let runtime =
         Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
-    let (allow, allowed) = mpsc::channel();
-    let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
+    let (machine, allow) = Counter::with_permits();
     runtime.block_on(async {
         let persister = Storage::open(folder.path(), "me").expect("a new folder");
         let server = start_leader_with_log_limit(&persister, Some(1000), machine).await;
@@ -94,7 +106,8 @@ fn commands_are_answered_while_a_snapshot_is_made() {
         assert_eq!(persister.snapshot_size(), 0);
         let copies = server.inspect(|counter| Arc::strong_count(&counter.allowed)) - 1;
         assert_eq!(copies, 1, "only one copy may exist, because it can be as large as the store");
-        drop(allow);
+        // Allow only this snapshot, so that no later one replaces it before it is read.
+        allow.send(()).expect("the machine has the receiver");
         while persister.snapshot_size() == 0 {
             submit().await;
         }
@@ -107,6 +120,7 @@ fn commands_are_answered_while_a_snapshot_is_made() {
             .expect("Raft is locked only briefly")
             .first_index;
         assert_eq!(first_index, count + 1, "the log must start right after the snapshot");
+        drop(allow);
         server.kill();
     });
 }
@@ -118,8 +132,7 @@ fn entries_applied_during_a_snapshot_trigger_another_snapshot() {
     let runtime =
         Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
-    let (allow, allowed) = mpsc::channel();
-    let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
+    let (machine, allow) = Counter::with_permits();
     runtime.block_on(async {
         let persister = Storage::open(folder.path(), "me").expect("a new folder");
         let server = start_leader_with_log_limit(&persister, Some(1000), machine).await;
@@ -146,7 +159,7 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
     let runtime =
         Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
-    let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
+    let machine = Counter::new();
     runtime.block_on(async {
         let persister = Storage::open(folder.path(), "me").expect("a new folder").limited(10_000);
         let server = start_leader_with_log_limit(&persister, Some(usize::MAX), machine).await;
@@ -170,7 +183,7 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
 
 /// Starts a group of one server that runs a `Counter`, and waits until that server is the leader.
 async fn start_counter_leader(persister: &Storage) -> DurableRsm<Counter> {
-    start_leader(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) })
+    start_leader(persister, Counter::new())
         .await
 }
 
@@ -249,7 +262,7 @@ impl DurableMachine for UncopyableCounter {}
 async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
     let folder = tempfile::tempdir().expect("a folder");
     let persister = Storage::open(folder.path(), "me").expect("a new folder");
-    let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
+    let counter = Counter::new();
     let server =
         start_leader_with_log_limit(&persister, Some(1000), UncopyableCounter(counter)).await;
     while persister.snapshot_size() == 0 {
@@ -267,7 +280,7 @@ async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
 async fn the_types_in_a_snapshot_from_the_leader_are_recorded() {
     let folder = tempfile::tempdir().expect("a folder");
     let persister = Storage::open(folder.path(), "me").expect("a new folder");
-    let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
+    let counter = Counter::new();
     let server = start_leader(&persister, counter).await;
     server.install_snapshot_from_leader(&labgob::encode(&7_u64).expect("it can be encoded"));
     assert_eq!(persister.recorded_layout("snapshot"), Ok(Some("0xa373c3b8\nu64\n\n".into())));
