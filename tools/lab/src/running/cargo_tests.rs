@@ -20,10 +20,12 @@ pub(crate) fn run_after(run_lab_tests: impl FnOnce() -> io::Result<u8>) -> io::R
     build.args(["-n", "19"]).arg(&driver).args(["test", "--", "--no-run"]);
     build.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     let runtime = new_runtime(1)?;
-    let (mut child, mut group) = runtime.block_on(async { family::start(&mut build) })?;
+    let early_build = runtime.block_on(async { family::start(&mut build) });
     let code = run_lab_tests()?;
-    // The driver continues an unfinished build with the usual priority.
-    group.kill();
-    runtime.block_on(child.wait())?;
+    // The driver builds what is still missing, with the usual priority.
+    if let Ok((mut child, mut group)) = early_build {
+        group.kill();
+        runtime.block_on(child.wait())?;
+    }
     if code == PASSED { Err(Command::new(driver).args(["test", "--"]).exec()) } else { Ok(code) }
 }
