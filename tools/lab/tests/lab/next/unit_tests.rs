@@ -135,6 +135,17 @@ fn a_function_that_is_written_early_hides_no_earlier_task_but_explains_a_failure
 }
 
 #[test]
+fn a_test_whose_set_up_fails_is_shown_only_if_no_other_test_fails() {
+    let workspace = guided_workspace();
+    let tests = TESTS.replace("the time", "the time that sets up this test");
+    workspace.write("raft/tests/milestones/main.rs", &tests);
+    edit(&workspace, TODO, "", "");
+    workspace.expect(0, "next 2A");
+    edit(&workspace, "now + 2", "", "");
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["`next_deadline` in "]);
+}
+
+#[test]
 fn the_simulation_decides_if_the_unit_tests_give_no_result() {
     for (tick, note) in [
         ("missing()", "--test=milestones` does not compile"),
