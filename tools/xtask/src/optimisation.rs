@@ -9,14 +9,15 @@ use crate::workspace::WorkspaceKind;
 /// The environment variable that overrides how much cargo optimises.
 pub const OPT_LEVEL_VARIABLE: &str = "CARGO_PROFILE_DEV_OPT_LEVEL";
 
-/// Returns cargo's options for the commands that follow each edit of `lab`. They optimise the labs
-/// that it builds on, but not `lab` itself, because that would take longer than it saves in a few
-/// runs. There are none unless the learner writes `lab` in the workspace at `root`.
+/// Returns cargo's options for the commands that follow each edit of `lab`. They leave `lab` itself
+/// unoptimised, because that would take longer than it saves in a few runs. The labs that it builds
+/// on keep the workspace's levels. There are no options unless the learner writes `lab` in the
+/// workspace at `root`.
 pub fn options_for_editing(root: &Path, lab: &Lab) -> Vec<String> {
     if !WorkspaceKind::of(root).learners_labs().contains(&lab) {
         return Vec::new();
     }
-    [options(lab.prerequisites(), 1), options([lab], 0)].concat()
+    options([lab], 0)
 }
 
 /// Returns cargo's options that give these labs an `opt-level`, unless the user has chosen one.
