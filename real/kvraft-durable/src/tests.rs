@@ -183,8 +183,7 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
 
 /// Starts a group of one server that runs a `Counter`, and waits until that server is the leader.
 async fn start_counter_leader(persister: &Storage) -> DurableRsm<Counter> {
-    start_leader(persister, Counter::new())
-        .await
+    start_leader(persister, Counter::new()).await
 }
 
 /// Like `start_leader_with_log_limit`, but without a limit on the log's size.
