@@ -260,20 +260,18 @@ impl Journal {
     pub(super) fn append(&mut self, changes: &[Change]) -> io::Result<()> {
         self.buffer.clear();
         frame::put_changes(&mut self.buffer, self.salt, changes);
-        self.pad_if_needed()?;
+        let is_small = self.buffer.len() <= SMALL_WRITE_BYTES_MAX;
         self.write()?;
+        if is_small && self.length > self.padded_length {
+            self.pad()?;
+        }
         self.log.sync()
     }
 
-    /// Pads the log if the buffer is small and does not fit into it. The zeros start after the
-    /// buffer's place, so they never replace a frame, and the buffer's sync covers them.
-    fn pad_if_needed(&mut self) -> io::Result<()> {
-        let end = self.length + self.buffer.len() as u64;
-        if end <= self.padded_length || self.buffer.len() > SMALL_WRITE_BYTES_MAX {
-            return Ok(());
-        }
-        self.padded_length = end.next_multiple_of(LOG_GROWTH_STEP_BYTES);
-        match self.log.pad(end..self.padded_length) {
+    /// Writes zeros after the last frame, up to the next step.
+    fn pad(&mut self) -> io::Result<()> {
+        self.padded_length = self.length.next_multiple_of(LOG_GROWTH_STEP_BYTES);
+        match self.log.pad(self.length..self.padded_length) {
             // Padding is optional, so free its space. The disk is full only when a save fails.
             Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge) => {
                 self.log.truncate(self.length)
