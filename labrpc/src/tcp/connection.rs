@@ -111,10 +111,8 @@ impl Connection {
     /// Creates a connection that sends its calls over `wire`.
     pub(super) fn with_stream(wire: Box<dyn Wire>) -> Connection {
         let progress = LastProgress::default();
-        let mut config = client::Config::default();
-        // A shorter queue would only make callers wait, each with its request.
-        config.pending_request_buffer = config.max_in_flight_requests;
-        let client = client::new(config, BatchingTransport::new(wire, progress.clone()));
+        let transport = BatchingTransport::new(wire, progress.clone());
+        let client = client::new(client::Config::default(), transport);
         Connection {
             channel: client.client,
             dispatch: tokio::spawn(client.dispatch).abort_handle(),
