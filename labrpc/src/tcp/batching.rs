@@ -14,7 +14,7 @@ use futures::{FutureExt, Sink, SinkExt, Stream, StreamExt};
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::{
     task::{JoinHandle, yield_now},
-    time::Instant,
+    time::{Instant, Sleep, sleep},
 };
 
 use super::connection::MESSAGE_TAG;
@@ -22,21 +22,22 @@ use crate::frames::{LastProgress, Transport, Wire, transport};
 
 /// Once this many bytes are buffered, they are written before another message is accepted.
 const BUFFERED_BYTES_MAX: usize = 64 << 10;
-/// After this time, the next event on the connection ends a pause, even if the thread that runs the
-/// pause is still busy.
-const PAUSE_MAX: Duration = Duration::from_millis(2);
+/// A pause ends after this time at the latest, even if the thread that runs it is blocked.
+const PAUSE_MAX: Duration = Duration::from_millis(4);
 /// The value of `directions` before a message is sent, if calls are made one at a time.
 const ALTERNATING_DIRECTIONS: u8 = 0b1010_1010;
 
-/// A transport that lets the other ready tasks add their messages before it flushes. It sets no
-/// timer, and does not pause on a connection that carries one call at a time.
+/// A transport that lets the other ready tasks add their messages before it flushes. It does not
+/// pause on a connection that carries one call at a time.
 pub(super) struct BatchingTransport<In, Out> {
     frames: Transport<In, Out>,
     /// One bit for each of the latest messages, which is 1 if it was sent and 0 if it was received.
     directions: u8,
-    /// A task that ends when the ready tasks have run, and the time of its start. Yielding in the
-    /// connection's own task would not do, because each further message wakes that task.
-    pause: Option<(JoinHandle<()>, Instant)>,
+    /// A task that ends when the ready tasks have run. Yielding in the connection's own task would
+    /// not do, because each further message wakes that task.
+    pause: Option<JoinHandle<()>>,
+    /// Ends a pause. Pauses share it until it fires, as setting a timer can cost a system call.
+    timer: Pin<Box<Sleep>>,
 }
 
 impl<In: DeserializeOwned, Out: Serialize> BatchingTransport<In, Out> {
@@ -44,7 +45,8 @@ impl<In: DeserializeOwned, Out: Serialize> BatchingTransport<In, Out> {
         let mut frames =
             transport(wire, MESSAGE_TAG, MESSAGE_TAG, labgob::ENCODED_BYTES_MAX, progress);
         frames.set_backpressure_boundary(BUFFERED_BYTES_MAX);
-        BatchingTransport { frames, directions: ALTERNATING_DIRECTIONS, pause: None }
+        let timer = Box::pin(sleep(PAUSE_MAX));
+        BatchingTransport { frames, directions: ALTERNATING_DIRECTIONS, pause: None, timer }
     }
 }
 
@@ -67,16 +69,20 @@ impl<In, Out: Serialize> Sink<Out> for BatchingTransport<In, Out> {
 
     fn start_send(mut self: Pin<&mut Self>, message: Out) -> io::Result<()> {
         if self.frames.write_buffer().is_empty() && self.directions != ALTERNATING_DIRECTIONS {
-            self.pause = Some((tokio::spawn(yield_now()), Instant::now()));
+            self.pause = Some(tokio::spawn(yield_now()));
+            let now = Instant::now();
+            if self.timer.deadline() <= now {
+                self.timer.as_mut().reset(now + PAUSE_MAX);
+            }
         }
         self.directions = (self.directions << 1) | 1;
         self.frames.start_send_unpin(message)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if let Some((pause, start)) = &mut self.pause
+        if let Some(pause) = &mut self.pause
             && pause.poll_unpin(context).is_pending()
-            && start.elapsed() < PAUSE_MAX
+            && self.timer.poll_unpin(context).is_pending()
         {
             return Poll::Pending;
         }

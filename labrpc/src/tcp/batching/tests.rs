@@ -14,6 +14,7 @@ use futures::future::{BoxFuture, join_all};
 use tarpc::client::RpcError;
 use tokio::{
     io::{AsyncWrite, duplex, join, split},
+    runtime::Builder,
     sync::Notify,
     task::block_in_place,
     time::{sleep, timeout},
@@ -110,13 +111,29 @@ async fn concurrent_calls_are_written_and_started_together() {
     assert!(writes < CALLS / 2 && ticks < CALLS / 2, "{writes} writes, {ticks} ticks");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_concurrent_calls_are_held_back() {
     let (ours, _theirs) = duplex(1 << 16);
     let mut transport = BatchingTransport::<u8, u8>::new(Box::new(ours), LastProgress::default());
     assert!(transport.send(1).now_or_never().is_some(), "a single call must be written at once");
     assert!(transport.send(2).now_or_never().is_none(), "a second call must wait for others");
     transport.flush().await.expect("the pause ends");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pause_ends_even_if_its_thread_is_blocked() {
+    let (ours, _theirs) = duplex(1 << 16);
+    let mut transport = BatchingTransport::<u8, u8>::new(Box::new(ours), LastProgress::default());
+    transport.send(1).await.expect("the peer has room");
+    // Nothing drives this runtime, so the pause's task never runs.
+    let blocked = Builder::new_current_thread().build().expect("a runtime");
+    let entered = blocked.enter();
+    transport.start_send_unpin(2).expect("a number can be encoded");
+    drop(entered);
+    let start = Instant::now();
+    timeout(SECOND, transport.flush()).await.ok();
+    blocked.shutdown_background();
+    assert!(start.elapsed() <= 2 * PAUSE_MAX, "the pause took {:?}", start.elapsed());
 }
 
 /// A peer that does not read must not make the buffer grow.
