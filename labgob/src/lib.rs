@@ -31,7 +31,7 @@
 //! unsigned integer up to 250 takes one byte, and a larger one takes a marker byte plus 2, 4, 8 or
 //! 16 bytes. Signed integers are first zigzag-encoded, so 0, -1, 1, -2 become 0, 1, 2, 3. Strings,
 //! sequences and maps start with their length, an `Option` with 0 or 1, and an enum with the number
-//! of its variant. `tests/golden.rs` shows examples. This has two consequences:
+//! of its variant. This has two consequences:
 //!
 //! * **The order of fields and variants matters.** Swapping two fields, or inserting a variant in
 //!   the middle, changes the format. Data that was saved earlier is then misread or rejected. If a
