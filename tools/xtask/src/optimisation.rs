@@ -9,15 +9,18 @@ use crate::workspace::WorkspaceKind;
 /// The environment variable that overrides how much cargo optimises.
 pub const OPT_LEVEL_VARIABLE: &str = "CARGO_PROFILE_DEV_OPT_LEVEL";
 
-/// Returns cargo's options for the commands that follow each edit of `lab`. They leave `lab` itself
-/// unoptimised, because that would take longer than it saves in a few runs. The labs that it builds
-/// on keep the workspace's levels. There are no options unless the learner writes `lab` in the
-/// workspace at `root`.
+/// Returns cargo's options for the commands that follow each edit of `lab`. There are none unless
+/// the learner writes `lab` in the workspace at `root`.
+///
+/// They leave `lab` unoptimised, because that would take longer than it saves in a few runs. Of the
+/// learner's earlier labs, only Raft repays being compiled again with optimisation.
 pub fn options_for_editing(root: &Path, lab: &Lab) -> Vec<String> {
-    if !WorkspaceKind::of(root).learners_labs().contains(&lab) {
+    let own = WorkspaceKind::of(root).learners_labs();
+    if !own.contains(&lab) {
         return Vec::new();
     }
-    options([lab], 0)
+    let services = lab.prerequisites().filter(|it| own.contains(it) && it.solution != "raft");
+    options(services.chain([lab]), 0)
 }
 
 /// Returns cargo's options that give these labs an `opt-level`, unless the user has chosen one.
