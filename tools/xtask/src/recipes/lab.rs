@@ -131,7 +131,9 @@ fn build_without_broken_labs(
     let mut build = BuildConfiguration::new(request)?;
     if request.target.starts_with("soak-") {
         build.optimise_labs(needed());
-    } else if let [lab] = labs_selected_by(part).collect::<Vec<_>>()[..] {
+    } else if let [lab] = labs_selected_by(part).collect::<Vec<_>>()[..]
+        && !repays_optimisation(request, part, lab)
+    {
         build.prefer_quick_edits(lab);
     }
     let is_course = matches!(WorkspaceKind::current(), WorkspaceKind::Course(_));
@@ -151,6 +153,17 @@ fn build_without_broken_labs(
         let flags = ["--quiet", "--no-default-features", "--features", &features.join(",")];
         build.build_programs_with_flags(&[MY_TESTS_SUITE], &flags)
     })
+}
+
+/// Returns whether `part` selects several steps of a service. Their tests take longer than
+/// optimising an edit does, whereas Raft's do not.
+fn repays_optimisation(request: &MakeInvocation, part: &str, lab: &Lab) -> bool {
+    let steps = if part.eq_ignore_ascii_case(lab.name) {
+        lab.steps().count()
+    } else {
+        course::steps_selected_by(part).count()
+    };
+    steps > 1 && request.get("TEST").is_none() && lab.solution != "raft"
 }
 
 /// Prints one line if the user's solution of `part` will run on our solutions of earlier labs.
