@@ -20,7 +20,7 @@ pub fn options_for_editing(root: &Path, lab: &Lab) -> Vec<String> {
         return Vec::new();
     }
     let services = lab.prerequisites().filter(|it| own.contains(it) && it.solution != "raft");
-    options(services.chain([lab]), 0)
+    [options(services, 0), options([lab], 0)].concat()
 }
 
 /// Returns cargo's options that give these labs an `opt-level`, unless the user has chosen one.
