@@ -23,7 +23,7 @@ use crate::frames::{LastProgress, Transport, Wire, transport};
 /// Once this many bytes are buffered, they are written before another message is accepted.
 const BUFFERED_BYTES_MAX: usize = 64 << 10;
 /// A pause ends after this time at the latest, even if the thread that runs it is blocked.
-const PAUSE_MAX: Duration = Duration::from_millis(4);
+const PAUSE_MAX: Duration = Duration::from_millis(20);
 /// The value of `directions` before a message is sent, if calls are made one at a time.
 const ALTERNATING_DIRECTIONS: u8 = 0b1010_1010;
 
@@ -69,7 +69,7 @@ impl<In, Out: Serialize> Sink<Out> for BatchingTransport<In, Out> {
 
     fn start_send(mut self: Pin<&mut Self>, message: Out) -> io::Result<()> {
         if self.frames.write_buffer().is_empty() && self.directions != ALTERNATING_DIRECTIONS {
-            self.pause = Some(tokio::spawn(yield_now()));
+            self.pause = Some(tokio::spawn(let_ready_tasks_run()));
             let now = Instant::now();
             if self.timer.deadline() <= now {
                 self.timer.as_mut().reset(now + PAUSE_MAX);
@@ -93,6 +93,13 @@ impl<In, Out: Serialize> Sink<Out> for BatchingTransport<In, Out> {
     fn poll_close(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.frames.poll_close_unpin(context)
     }
+}
+
+/// The first yield ends when tokio has run the ready tasks, and has polled the sockets. The second
+/// lets the tasks run that this poll has woken.
+async fn let_ready_tasks_run() {
+    yield_now().await;
+    yield_now().await;
 }
 
 #[cfg(test)]
