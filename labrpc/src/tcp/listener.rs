@@ -20,7 +20,7 @@ use futures::{
 use tarpc::{
     ServerError,
     context::Context,
-    server::{BaseChannel, Channel, InFlightRequest, serve},
+    server::{BaseChannel, Channel, Config, InFlightRequest, serve},
 };
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -44,6 +44,12 @@ const CONNECTIONS_AWAITING_GREETING_MAX: usize = 128;
 /// so that decoding it delays no other request.
 const BATCH_REQUESTS_MAX: usize = 64;
 const BATCH_BYTES_MAX: usize = 64 << 10;
+/// tarpc's client has at most this many calls in flight. A shorter queue would save no memory,
+/// because a handler that waits for room holds its reply.
+const QUEUED_REPLIES_MAX: usize = 1000;
+
+/// A request, and the bytes of its earlier pieces unless one of them is missing.
+type Received = (InFlightRequest<Packet, Bytes>, Option<Vec<u8>>);
 
 /// Waits for the next connection, and returns it with the client's address. Retries after errors,
 /// such as running out of file descriptors.
@@ -164,7 +170,8 @@ pub(super) async fn serve_requests(
     server: &Arc<Server>,
 ) -> io::Result<()> {
     let transport = BatchingTransport::new(wire, LastProgress::default());
-    let mut requests = BaseChannel::with_defaults(transport).requests();
+    let config = Config { pending_response_buffer: QUEUED_REPLIES_MAX };
+    let mut requests = BaseChannel::new(config, transport).requests();
     let mut pieces = PartialRequest::default();
     let served = poll_fn(|context| {
         let (mut batch, mut batch_bytes) = (Vec::new(), 0);
@@ -178,12 +185,12 @@ pub(super) async fn serve_requests(
             let request_bytes = packet.bytes.len() + earlier_bytes.as_ref().map_or(0, Vec::len);
             batch_bytes += request_bytes;
             if batch.len() == BATCH_REQUESTS_MAX || batch_bytes > BATCH_BYTES_MAX {
-                spawn_batch(mem::take(&mut batch));
+                spawn_batch(server, mem::take(&mut batch));
                 batch_bytes = request_bytes;
             }
-            batch.push(Box::pin(answer_request(server.clone(), request, earlier_bytes)));
+            batch.push((request, earlier_bytes));
         }
-        spawn_batch(batch);
+        spawn_batch(server, batch);
         Poll::Pending
     });
     match served.await {
@@ -195,19 +202,15 @@ pub(super) async fn serve_requests(
     }
 }
 
-fn spawn_batch(batch: Vec<impl Future<Output = ()> + Send + 'static>) {
+fn spawn_batch(server: &Arc<Server>, batch: Vec<Received>) {
     if !batch.is_empty() {
-        tokio::spawn(join_all(batch));
+        tokio::spawn(join_all(batch.into_iter().map(|it| answer_request(server.clone(), it))));
     }
 }
 
 /// Handles a packet, and passes the reply to tarpc. As on the simulated network, a handler that has
 /// started runs to completion even if the caller has given up.
-async fn answer_request(
-    server: Arc<Server>,
-    request: InFlightRequest<Packet, Bytes>,
-    earlier_bytes: Option<Vec<u8>>,
-) {
+async fn answer_request(server: Arc<Server>, (request, earlier_bytes): Received) {
     // tarpc drops the future of a cancelled call, so that future only borrows the handler.
     let mut handler = pin!(Fuse::terminated());
     let mut borrowed = handler.as_mut();
