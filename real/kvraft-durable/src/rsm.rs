@@ -236,10 +236,20 @@ impl<S: DurableMachine> DurableRsm<S> {
                         self.raft().persister().run_blocking(install).await;
                     }
                 }
-                self.shared.applied_index.send_replace(applied);
+                self.publish_applied_index(applied);
                 self.shared.limit.record_applied(applied);
             }
         }
+    }
+
+    /// Notifies only if a read waits, because a notification takes several locks. A read that
+    /// subscribes later sees the index anyway, since it needs the lock that is held here.
+    fn publish_applied_index(&self, applied: Index) {
+        let sender = &self.shared.applied_index;
+        sender.send_if_modified(|index| {
+            *index = applied;
+            sender.receiver_count() > 0
+        });
     }
 
     /// Discards the stored replies for which the data and the sessions leave no room.
