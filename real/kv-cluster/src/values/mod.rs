@@ -6,10 +6,11 @@
 
 mod bucket;
 
-use std::{collections::BTreeMap, fmt, iter, mem, ops::Range, sync::Arc};
+use std::{fmt, iter, mem, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use labgob::{DecodeError, Decoder, EncodeError, Tag};
+use rustc_hash::FxHashMap;
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
     de::{MapAccess, Visitor},
@@ -37,7 +38,7 @@ const VALUES_TAG: Tag =
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Values {
     /// The non-empty buckets, by number.
-    buckets: BTreeMap<u64, Arc<Bucket>>,
+    buckets: FxHashMap<u64, Arc<Bucket>>,
     bytes: usize,
 }
 
@@ -47,6 +48,13 @@ fn hash_of(key: &str) -> u64 {
     key.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
     })
+}
+
+/// Returns buckets in the order of their numbers, which is the same on every server.
+fn in_order<N: Ord, B>(numbered: impl Iterator<Item = (N, B)>) -> impl Iterator<Item = B> {
+    let mut buckets: Vec<_> = numbered.collect();
+    buckets.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    buckets.into_iter().map(|(_, bucket)| bucket)
 }
 
 impl Values {
@@ -91,7 +99,7 @@ impl Values {
 
     /// Returns all keys and their values, in no particular order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.buckets.values().flat_map(|bucket| bucket.iter())
+        in_order(self.buckets.iter()).flat_map(|bucket| bucket.iter())
     }
 
     /// Returns the keys in the buckets with these numbers.
@@ -110,7 +118,7 @@ impl Values {
     pub(crate) fn into_snapshot_parts(self) -> impl Iterator<Item = Bytes> + Send {
         // A map is encoded as its length, followed by its pairs.
         let mut part = VALUES_TAG.encode(&(self.len() as u64)).expect("a number can be encoded");
-        let mut buckets = self.buckets.into_values();
+        let mut buckets = in_order(self.buckets.into_iter());
         iter::from_fn(move || {
             part.reserve(SNAPSHOT_PART_BYTES + SNAPSHOT_PART_BYTES / 8);
             while part.len() < SNAPSHOT_PART_BYTES
@@ -168,14 +176,8 @@ impl Values {
     /// copied.
     pub(crate) fn select_buckets(&self, numbers: Range<u64>) -> Values {
         let bytes = numbers.clone().map(|number| self.bucket_bytes(number)).sum();
-        Values {
-            buckets: self
-                .buckets
-                .range(numbers)
-                .map(|(number, bucket)| (*number, bucket.clone()))
-                .collect(),
-            bytes,
-        }
+        let shared = |number| Some((number, self.buckets.get(&number)?.clone()));
+        Values { buckets: numbers.filter_map(shared).collect(), bytes }
     }
 
     /// Returns whether the key exists.
@@ -247,10 +249,8 @@ mod tests {
             (values.get("7"), values.get("new"), values.len()),
             (Some("14x"), Some(""), 50_001)
         );
-        let shared = values
-            .buckets
-            .values()
-            .zip(copy.buckets.values())
+        let shared = in_order(values.buckets.iter())
+            .zip(in_order(copy.buckets.iter()))
             .filter(|(ours, theirs)| Arc::ptr_eq(ours, theirs));
         assert_eq!(shared.count(), copy.buckets.len() - 2);
     }
