@@ -163,7 +163,8 @@ fn repays_optimisation(request: &MakeInvocation, part: &str, lab: &Lab) -> bool 
     } else {
         course::steps_selected_by(part).count()
     };
-    steps > 1 && request.get("TEST").is_none() && lab.solution != "raft"
+    let runs_all = ["TEST", "RUN"].iter().all(|name| request.get(name).is_none());
+    steps > 1 && runs_all && lab.solution != "raft"
 }
 
 /// Prints one line if the user's solution of `part` will run on our solutions of earlier labs.
