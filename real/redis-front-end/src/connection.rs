@@ -60,7 +60,7 @@ struct Pipeline<'a, S: Store, W> {
     retry_order: &'a RetryOrder,
     /// The slots that have commands in flight, and how those commands are ordered.
     slots: HashMap<u16, LocalOrderingKey>,
-    /// Delays the server's shutdown until the replies have been sent.
+    /// Delays the server's shutdown until the pipeline has ended.
     shutdown_lock: Option<RwLockReadGuard<'a, ()>>,
 }
 
@@ -119,6 +119,7 @@ impl<S: Store> Dispatcher<S> {
                 Ok(_) => {
                     if !reader.has_partial_command() {
                         client.redirects.end_pipeline();
+                        pipeline.shutdown_lock = None;
                     }
                     if client.has_quit || !reader.read().await? {
                         return Ok(());
@@ -128,6 +129,7 @@ impl<S: Store> Dispatcher<S> {
                     let error_reply = Frame::Error(error.0.clone());
                     pipeline.queued_replies.push((Some(error_reply), client.version));
                     pipeline.send_all_replies(&mut reader).await?;
+                    pipeline.shutdown_lock = None;
                     reader.drain(DRAIN_TIMEOUT).await;
                     return Err(io::Error::new(io::ErrorKind::InvalidData, error));
                 }
@@ -167,7 +169,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
             self.send_all_replies(reader).await?;
         }
         if self.shutdown_lock.is_none() {
-            self.shutdown_lock = Some(self.dispatcher.shutdown_lock.read().await);
+            self.shutdown_lock = Some(self.dispatcher.shutdown_lock.hold().await);
         }
         let (mut reply, retry) = match reply {
             Reply::InTurn(command) => {
@@ -248,7 +250,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
         self.slots.clear();
         self.writes_with_values = 0;
         self.send_encoded_replies(reader).await?;
-        self.shutdown_lock = None;
+        self.shutdown_lock.take_if(|_| self.dispatcher.shutdown_lock.is_overdue());
         Ok(())
     }
 

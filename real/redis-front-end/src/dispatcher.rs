@@ -15,10 +15,10 @@ use std::{
 
 use bytes::Bytes;
 use large_data::LARGE_DATA_THRESHOLD_BYTES;
-use tokio::{sync::RwLock, time::Instant};
+use tokio::time::Instant;
 
 use crate::{
-    Batch, Frame, LocalServer, Step, Store, Term,
+    Batch, Frame, LocalServer, ShutdownLock, Step, Store, Term,
     clerk_pool::ClerkPool,
     client::{Client, CommandAction, QueuedCommand},
     cluster,
@@ -44,10 +44,6 @@ pub struct ClientOptions {
     /// twice.
     pub write_timeout: Duration,
 }
-
-/// A lock that is held for reading while a client's commands are in flight. Taking the write lock
-/// waits for their replies, and prevents new commands from starting.
-pub type ShutdownLock = Arc<RwLock<()>>;
 
 /// Executes the commands of all Redis clients of one server.
 pub struct Dispatcher<S: Store> {

@@ -307,7 +307,7 @@ mod tests {
                 size_limit: Some(bytes_max),
             },
             options,
-            Arc::default(),
+            crate::ShutdownLock::default(),
         )
     }
 

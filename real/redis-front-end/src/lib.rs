@@ -18,7 +18,7 @@
 //! | `frame`, `encode` | represent and encode the reply |
 //!
 //! `global` executes the commands that name no key, such as `SCAN` and `INFO`, and `cluster`
-//! describes the servers to Redis Cluster clients.
+//! describes the servers to Redis Cluster clients. `shutdown` lets pipelines finish before an exit.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -41,14 +41,16 @@ mod queue;
 mod reader;
 mod redirects;
 mod retry_order;
+mod shutdown;
 mod step;
 mod store;
 pub mod text;
 
 pub use cluster::{SLOTS, slot};
 pub use command::{Command, GlobalCommand, ReplyFormat, parse};
-pub use dispatcher::{ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock};
+pub use dispatcher::{ClientOptions, Dispatcher, READ_TIMEOUT};
 pub use frame::{ErrorReply, Frame};
+pub use shutdown::ShutdownLock;
 pub use step::{Batch, Condition, Step};
 pub use store::{Group, LocalServer, NodeStatus, Store, Term};
 

@@ -1,6 +1,6 @@
 //! Sets up a server process: its identity, its ports, the endpoints of its peers, and its storage.
 
-use std::{io, mem, net::SocketAddr, path::Path, sync::Arc, time::Duration};
+use std::{io, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use labrpc::{
     End, Server,
@@ -9,9 +9,7 @@ use labrpc::{
 use raft::{RaftEnd, ServerId};
 use raft_disk::Storage;
 use raft_durable::{DurableRaft, PreparedServer, ServerConfig};
-use redis_front_end::{
-    ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock, Store, TOO_MANY_CLIENTS,
-};
+use redis_front_end::{ClientOptions, Dispatcher, ShutdownLock, Store, TOO_MANY_CLIENTS};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::{
@@ -217,7 +215,7 @@ impl ServerProcess {
                 _ = terminate.recv() => {}
                 _ = interrupt.recv() => {}
             }
-            drain_clients(&self.shutdown_lock).await;
+            self.shutdown_lock.drain().await;
         };
         tokio::select! {
             () = shutdown => running.close().await?,
@@ -252,12 +250,6 @@ fn load_certificates(folder: &Path, address: &str) -> Result<Tls, Usage> {
     Ok(tls)
 }
 
-/// Waits a limited time for the Redis commands in flight, and blocks new ones. Without this wait,
-/// clients would get no reply and would retry commands that have already been executed.
-async fn drain_clients(shutdown_lock: &ShutdownLock) {
-    tokio::time::timeout(READ_TIMEOUT, shutdown_lock.write()).await.map(mem::forget).ok();
-}
-
 /// Returns the address at which clients reach a port. If the port listens on all interfaces, uses
 /// the host from this server's address in `--peers`.
 fn advertised_address(listens: SocketAddr, own: &str) -> String {
@@ -279,22 +271,7 @@ fn own_rpc_address(settings: &Settings) -> Result<String, Usage> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::Instant;
-
     use super::*;
-
-    /// A client that does not read its replies must not delay the shutdown forever, and no command
-    /// may start during the shutdown.
-    #[tokio::test(start_paused = true)]
-    async fn a_shutdown_waits_a_limited_time_for_replies() {
-        let (shutdown_lock, start) = (ShutdownLock::default(), Instant::now());
-        let in_flight = shutdown_lock.read().await;
-        drain_clients(&shutdown_lock).await;
-        assert!(start.elapsed() >= READ_TIMEOUT);
-        drop(in_flight);
-        drain_clients(&shutdown_lock).await;
-        assert!(shutdown_lock.try_read().is_err(), "a new command could start");
-    }
 
     #[test]
     fn the_advertised_address_is_reachable() {

@@ -6,7 +6,7 @@ use std::{collections::VecDeque, future::ready, sync::Mutex};
 
 use tokio::{
     io::{AsyncReadExt, duplex},
-    time::Instant,
+    time::{Instant, timeout},
 };
 
 use super::*;
@@ -389,20 +389,46 @@ async fn a_shutdown_waits_for_replies_and_blocks_new_commands() {
         .await
         .expect("the server reads");
     tokio::time::sleep(SECOND).await;
-    assert!(
-        dispatcher.shutdown_lock.try_write().is_err(),
-        "a shutdown must wait while part of a reply is unsent"
-    );
+    let mut shutdown = pin!(dispatcher.shutdown_lock.drain());
+    timeout(SECOND, &mut shutdown).await.expect_err("part of a reply is unsent");
     client.read_exact(&mut [0; "$100\r\n\r\n".len() + 100]).await.expect("an answer");
-    let shutdown = dispatcher.shutdown_lock.write().await;
+    timeout(SECOND, shutdown).await.expect("the pipeline has ended");
     client.write_all(b"SET k v\r\n").await.expect("the buffer has room");
     tokio::time::sleep(SECOND).await;
     assert!(
         store.done.lock().expect("not poisoned").is_empty(),
         "a command was executed during the shutdown"
     );
-    drop(shutdown);
-    client.read_exact(&mut [0; "+OK\r\n".len()]).await.expect("an answer");
+}
+
+/// The commands take 100 ms each, one after the other. The first pipeline ends in time, and the
+/// second is stopped. Either way, every command that was executed has its reply.
+#[tokio::test(start_paused = true)]
+async fn a_shutdown_lets_a_pipeline_finish_unless_it_takes_too_long() {
+    for (count, is_finished) in [(20, true), (100, false)] {
+        let times = Arc::new(Mutex::new(vec![SECOND / 10; count].into()));
+        let store = SlowStore::<true> { times, ..SlowStore::default() };
+        let (dispatcher, (mut client, server)) = (dispatcher(store.clone()), duplex(1 << 20));
+        let connection = tokio::spawn(dispatcher.clone().serve(server));
+        client.write_all(&b"SET k v\r\n".repeat(count)).await.expect("the buffer has room");
+        tokio::time::sleep(SECOND / 4).await;
+        timeout(SECOND * 7 / 2, dispatcher.shutdown_lock.drain()).await.expect("it ends early");
+        connection.abort();
+        let mut replies = String::new();
+        client.read_to_string(&mut replies).await.expect("the connection is closed");
+        let started = count - store.times.lock().expect("not poisoned").len();
+        assert_eq!((replies.lines().count(), started == count), (started, is_finished));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_that_reads_no_reply_delays_a_shutdown_only_for_a_limited_time() {
+    let (dispatcher, (mut client, server)) = (dispatcher(SlowStore::<true>::default()), duplex(16));
+    tokio::spawn(dispatcher.clone().serve(server));
+    let ping = format!("PING {}\r\n", "x".repeat(100));
+    client.write_all(ping.as_bytes()).await.expect("the server reads");
+    tokio::time::sleep(SECOND).await;
+    timeout(5 * SECOND, dispatcher.shutdown_lock.drain()).await.expect("the shutdown gives up");
 }
 
 /// With redirects enabled, a follower executes nothing. Tests three cases: the key's group has no
