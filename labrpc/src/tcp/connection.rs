@@ -323,7 +323,7 @@ mod tests {
         /// The kind of message, the time until the deadline, the trace's ID, the span's ID, the
         /// sampling decision, the request's ID, and our packet.
         type Envelope = (u32, Duration, [u8; 16], u64, u32, u64, Packet);
-        assert_eq!(crate::tcp::PROTOCOL, 4, "record the frames of the new protocol");
+        assert_eq!(crate::tcp::PROTOCOL, 5, "record the frames of the new protocol");
 
         let (ours, mut theirs) = duplex(1 << 16);
         tokio::spawn(async move { serve_requests(Box::new(ours), "us", &echo_server()).await });

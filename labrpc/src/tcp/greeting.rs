@@ -1,8 +1,5 @@
 //! The line that each side sends first on a connection: `6.824-labrpc 1 PROTOCOL CLUSTER NAME`. A
 //! peer that sends anything else is disconnected. A server waits for the client to begin.
-//!
-//! Early releases send `0.1.0` as PROTOCOL. A release that supports several protocols lists them
-//! all, for example `2,3`, and both sides then use the newest one that they have in common.
 
 use std::{
     fmt,
@@ -21,7 +18,7 @@ const LINE_BYTES_MAX: usize = 256;
 
 /// The version of the messages that the labs' servers exchange, and of the commands in their logs.
 /// Fields are encoded by position, so **any change to a message or a command needs a new version.**
-pub const PROTOCOL: u32 = 4;
+pub const PROTOCOL: u32 = 5;
 
 /// The error for a process or cluster name that is not allowed in a greeting.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,12 +98,12 @@ fn parse_greeting(line: &str, us: &Party) -> io::Result<String> {
     let invalid = |problem: String| io::Error::new(ErrorKind::InvalidData, problem);
     let words: Vec<&str> =
         line.strip_prefix(GREETING_PREFIX).unwrap_or_default().split(' ').collect();
-    let [protocols, cluster, name] = words[..] else {
+    let [protocol, cluster, name] = words[..] else {
         return Err(invalid("the peer's greeting is incomplete".into()));
     };
-    if !protocols.split(',').any(|protocol| protocol == PROTOCOL.to_string()) {
+    if protocol != PROTOCOL.to_string() {
         return Err(invalid(format!(
-            "{name} speaks version {protocols} of the protocol, but this program speaks version \
+            "{name} speaks version {protocol} of the protocol, but this program speaks version \
              {PROTOCOL}; stop all servers, and restart them with programs from the same release"
         )));
     }
@@ -128,8 +125,7 @@ mod tests {
         let us = Party::new("lab", "1").expect("the names are valid");
         let parse = |line: &str| parse_greeting(line, &us).map_err(|error| error.to_string());
         assert_eq!(parse(&format!("{GREETING_PREFIX}{PROTOCOL} lab kv-2")), Ok("kv-2".into()));
-        assert_eq!(parse(&format!("{GREETING_PREFIX}{PROTOCOL},99 lab kv-2")), Ok("kv-2".into()));
-        for other in ["0.1.0", "99", "99,100"] {
+        for other in ["0.1.0", "4", "99"] {
             let refusal = parse(&format!("{GREETING_PREFIX}{other} lab kv-2")).unwrap_err();
             assert!(refusal.starts_with(&format!("kv-2 speaks version {other} ")), "{refusal}");
         }

@@ -59,16 +59,10 @@ impl Steps {
     }
 
     /// Returns the steps that a leader logs in place of a write to `place` that does not fit.
-    ///
-    /// They ask for so many values that they are always [postponed](Frame::postponed), which tells
-    /// the client that nothing was executed. They count as a write, so that the session keeps this
-    /// result. A new kind of step would be simpler, but servers of protocol 4 could not read it.
     pub(crate) fn refused(place: &str) -> Steps {
-        let keys = vec![String::new(); PIPELINED_REPLY_BYTES_MAX / INTEGER_TEXT_BYTES_MAX + 1];
-        let limits = Step::Limits { is_pipelined: true };
         // Lab 4 assigns keys to shards by their first byte.
         let place = place.chars().take(1).collect();
-        Steps { place, steps: vec![limits, Step::GetAll(keys), Step::Delete(Vec::new())] }
+        Steps { place, steps: vec![Step::Refuse] }
     }
 
     /// Returns the error message if a single write was refused, and `None` otherwise. `output` is
@@ -201,6 +195,7 @@ fn execute_step(step: Step, values: &mut Values) -> Frame {
         Step::Scan(first) => scan_one_page(values, first),
         Step::Bytes => count(values.bytes()),
         Step::Limits { .. } => Frame::OK,
+        Step::Refuse => Frame::postponed(),
     }
 }
 

@@ -30,7 +30,8 @@ use super::Change;
 /// | 3 | the group's id and the log's length in the note; limits in commands; group ids in the controller |
 /// | 4 | the directory's id in the note; changes of address in the controller |
 /// | 5 | replaced directories and the state of a copy in the note; only one log at any time |
-pub const FORMAT: u8 = 5;
+/// | 6 | the restore from which a group comes, in the note; former group ids in the controller; the step that refuses a write |
+pub const FORMAT: u8 = 6;
 
 /// Returns the first bytes of a log file, which name its format and version.
 const fn magic_bytes_for_version(version: u8) -> [u8; 12] {

@@ -93,16 +93,18 @@ pub(super) struct RecoveredData {
     pub(super) is_shortened: bool,
     /// The files are copies of the ones that the server wrote.
     pub(super) is_copy: bool,
-    label: LogMetadata,
-    number: u64,
+    pub(super) label: LogMetadata,
+    /// The number of the log, or 0 if there is none.
+    pub(super) number: u64,
     /// The log still has its temporary name.
     is_unnamed: bool,
 }
 
-/// Reads the newest log, its snapshot and the note, without changing any file.
+/// Reads the newest log, its snapshot and the note, without changing any file. If `owner` is
+/// given, a log with another owner is refused.
 pub(super) fn read_data_directory(
     folder: &dyn Folder,
-    owner: &str,
+    owner: Option<&str>,
 ) -> Result<RecoveredData, Reason> {
     let names = folder.file_names().map_err(|source| Reason::io("read the directory", source))?;
     let mut logs: Vec<_> = names.iter().filter_map(|name| parse_file_number(name, "log")).collect();
@@ -118,7 +120,7 @@ pub(super) fn read_data_directory(
             return Err(Reason::MissingLog { file: name.clone() });
         }
         return Ok(RecoveredData {
-            label: LogMetadata { owner: owner.to_owned(), snapshot: None },
+            label: LogMetadata { owner: owner.unwrap_or_default().to_owned(), snapshot: None },
             ..RecoveredData::default()
         });
     };
@@ -139,7 +141,7 @@ pub(super) fn read_data_directory(
     }
     let LogContents { format, label, changes, torn, length } =
         frame::decode_log_file(&bytes).map_err(damaged)?;
-    if label.owner != owner {
+    if let Some(owner) = owner.filter(|owner| *owner != label.owner) {
         return Err(Reason::Foreign { owner: label.owner, expected: owner.to_owned() });
     }
     let lacks_origin = format >= STRICT_FORMAT && folder.identity(&log).is_some();
@@ -207,6 +209,38 @@ fn read_snapshot(folder: &dyn Folder, file: SnapshotFile) -> Result<Bytes, Reaso
 }
 
 impl Journal {
+    fn without_open_log(folder: Box<dyn Folder>, label: LogMetadata, number: u64) -> Journal {
+        Journal {
+            folder,
+            label,
+            number,
+            log_number: number,
+            log_inode: None,
+            salt: 0,
+            log: Box::new(PlaceholderFile),
+            length: 0,
+            initial_length: 0,
+            padded_length: 0,
+            buffer: Vec::new(),
+            sliced: None,
+        }
+    }
+
+    /// Fills an empty directory. The log comes last, so that a server refuses the directory if this
+    /// is interrupted.
+    pub(super) fn create(
+        folder: Box<dyn Folder>,
+        owner: String,
+        (state, snapshot): (&RaftState, &Bytes),
+        note: &[u8],
+    ) -> io::Result<()> {
+        let label = LogMetadata { owner, snapshot: None };
+        let mut journal = Journal::without_open_log(folder, label, 0);
+        journal.write_note_at(LogPosition::default(), note)?;
+        journal.start_new_log(state, Some(snapshot))?;
+        journal.record_origin()
+    }
+
     /// Starts a new log with the state that was read. Appending to the old log would be unsafe,
     /// because it may end in an incomplete write, and what was read may never have been synced.
     pub(super) fn start_from_recovered_data(
@@ -216,21 +250,7 @@ impl Journal {
     ) -> io::Result<Journal> {
         let RecoveredData { label, number, note, is_shortened, is_copy, is_unnamed, .. } =
             recovered;
-        let (log, buffer, sliced) = (Box::new(PlaceholderFile), Vec::new(), None);
-        let mut journal = Journal {
-            folder,
-            label,
-            number,
-            log_number: number,
-            log_inode: None,
-            salt: 0,
-            log,
-            length: 0,
-            initial_length: 0,
-            padded_length: 0,
-            buffer,
-            sliced,
-        };
+        let mut journal = Journal::without_open_log(folder, label, number);
         if number > 0 {
             // A process that was killed may have left names that are not durable.
             journal.folder.sync()?;

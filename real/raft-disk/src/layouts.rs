@@ -8,6 +8,9 @@ use super::{
     open::Reason,
 };
 
+/// The end of the name of each of these files.
+pub(super) const LAYOUT_SUFFIX: &str = "-layout";
+
 impl Storage {
     /// Returns the directory in which layouts are recorded, if the storage has a directory.
     pub fn layout_directory(&self) -> Option<&Path> {
@@ -45,5 +48,5 @@ impl Storage {
 }
 
 fn file_name(subject: &str) -> String {
-    format!("{subject}-layout")
+    format!("{subject}{LAYOUT_SUFFIX}")
 }

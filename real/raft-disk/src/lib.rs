@@ -5,6 +5,7 @@
 //! | --- | --- |
 //! | `storage`, `limit` | add the disk and a size limit to the labs' `Persister` |
 //! | `open` | locks the directory, checks its files, and restores the state |
+//! | `offline` | reads a directory without changing it, and writes a new one, for a restore |
 //! | `writer` | the thread that writes, which makes many saves durable with one sync |
 //! | `journal` | manages the files, and starts a new log when the old one is too long |
 //! | `frame` | the binary format of a log file |
@@ -28,6 +29,7 @@ mod journal;
 mod layouts;
 mod limit;
 mod note;
+mod offline;
 mod open;
 mod origin;
 #[cfg(feature = "faults")]
@@ -41,6 +43,7 @@ mod writer;
 use raft_storage::persister::{Change, Persister, RaftState};
 
 pub use frame::FORMAT;
+pub use offline::DirectoryContents;
 pub use open::{OpenError, Reason};
 pub use sliced::{NewSnapshot, SnapshotParts};
 pub use storage::Storage;

@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 use super::{
     Storage,
     files::{Folder, RealFolder},
-    journal,
+    journal, origin,
 };
 
 /// The note, which is a small value that is stored beside the log, and the settings that control
@@ -18,7 +18,6 @@ use super::{
 pub(crate) struct NoteAndRecoverySettings {
     pub(super) bytes: Bytes,
     pub(super) is_replaceable: bool,
-    accepts_loss: bool,
     awaits_init: bool,
     /// Whether the files are copies, and no note has been saved since they were opened.
     pub(super) is_copy: bool,
@@ -33,14 +32,6 @@ impl Storage {
     #[must_use]
     pub fn replaceable(self) -> Self {
         self.lock().note.is_replaceable = true;
-        self
-    }
-
-    /// Allows the server to continue with the surviving data if a majority of its group has lost
-    /// data. Acknowledged writes may then be lost.
-    #[must_use]
-    pub fn accepting_loss(self) -> Self {
-        self.lock().note.accepts_loss = true;
         self
     }
 
@@ -90,6 +81,12 @@ impl Storage {
         Some(journal::read_note(&folder, &folder.file_names().ok()?).ok()?.1)
     }
 
+    /// Returns whether the files in `directory` record that they are copies. Unlike
+    /// [`Storage::is_copy`], this does not read the log, so it misses a copy without that record.
+    pub fn has_copied_files(directory: &Path) -> bool {
+        origin::is_copy(&RealFolder::new(directory)).is_ok_and(|is_copy| is_copy == Some(true))
+    }
+
     /// Returns whether the storage may lack changes that were once durable.
     pub fn may_have_forgotten(&self) -> bool {
         self.lock().note.may_have_forgotten
@@ -104,11 +101,6 @@ impl Storage {
     /// Returns whether [`Storage::awaiting_init`] was called.
     pub fn awaits_init(&self) -> bool {
         self.lock().note.awaits_init
-    }
-
-    /// Returns whether [`Storage::accepting_loss`] was called.
-    pub fn accepts_loss(&self) -> bool {
-        self.lock().note.accepts_loss
     }
 
     /// Returns whether [`Storage::replaceable`] was called.

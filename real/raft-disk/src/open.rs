@@ -161,8 +161,8 @@ pub(super) fn restore_from_folder(
     folder: Box<dyn Folder>,
     owner: &str,
 ) -> Result<(DiskWriterHandle, StoredData, Writer), Reason> {
-    let mut recovered = journal::read_data_directory(&*folder, owner)?;
-    let stored = replay_changes(&mut recovered);
+    let mut recovered = journal::read_data_directory(&*folder, Some(owner))?;
+    let stored = to_stored_data(&mut recovered);
     let journal =
         Journal::start_from_recovered_data(folder, recovered, &stored.memory.raft_state())
             .map_err(|source| Reason::io("start a new log", source))?;
@@ -171,13 +171,19 @@ pub(super) fn restore_from_folder(
 }
 
 /// Replays the changes that were read from the log.
-fn replay_changes(recovered: &mut RecoveredData) -> StoredData {
+pub(super) fn replay_changes(recovered: &mut RecoveredData) -> Persister {
     let snapshot = std::mem::take(&mut recovered.snapshot);
     let memory = Persister::holding(Bytes::new(), 0, Vec::new(), snapshot);
     for change in recovered.changes.drain(..) {
         memory.save(Change { snapshot: None, ..change });
     }
     memory.set_saves(0);
+    memory
+}
+
+/// Returns the data that was read, with the settings that follow from the state of the files.
+fn to_stored_data(recovered: &mut RecoveredData) -> StoredData {
+    let memory = replay_changes(recovered);
     let mut settings = Settings::default();
     settings.note.bytes = recovered.note.clone();
     settings.note.may_have_forgotten = recovered.is_shortened;
@@ -236,9 +242,24 @@ pub(super) fn lock_directory(folder: &Path) -> Result<DirectoryLock, Reason> {
     // Do not truncate an existing file, in case the directory belongs to another program.
     let file = fs::File::options().append(true).create(true).open(folder.join(LOCK_FILE_NAME));
     let file = file.map_err(io("write to the directory"))?;
-    match file.try_lock() {
-        Ok(()) => Ok(DirectoryLock(file)),
-        Err(fs::TryLockError::WouldBlock) => Err(Reason::InUse),
-        Err(fs::TryLockError::Error(source)) => Err(Reason::io("lock the directory", source)),
+    file.try_lock().map_err(lock_failure)?;
+    Ok(DirectoryLock(file))
+}
+
+/// Keeps servers out of a directory without changing it. A directory without a lock file is not in
+/// use.
+pub(super) fn lock_for_reading(folder: &Path) -> Result<Option<DirectoryLock>, Reason> {
+    let file = match fs::File::open(folder.join(LOCK_FILE_NAME)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        file => file.map_err(|source| Reason::io("read the directory", source))?,
+    };
+    file.try_lock_shared().map_err(lock_failure)?;
+    Ok(Some(DirectoryLock(file)))
+}
+
+fn lock_failure(error: fs::TryLockError) -> Reason {
+    match error {
+        fs::TryLockError::WouldBlock => Reason::InUse,
+        fs::TryLockError::Error(source) => Reason::io("lock the directory", source),
     }
 }

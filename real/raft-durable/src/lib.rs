@@ -6,7 +6,7 @@
 //! * `peer` adds the id of the sender's directory to Raft's requests.
 //! * `pieces` sends large entries and snapshots in several RPCs.
 //! * `read_index` answers reads without appending to the log.
-//! * `rejoin` lets a server whose disk was replaced or restored rejoin its group safely.
+//! * `rejoin` lets a server whose disk was replaced rejoin its group safely, and has [`restore()`].
 //! * `serving` has [`DurableRaft::open`], which starts a server on a directory and a port.
 //!
 //! # What waits for the disk
@@ -64,7 +64,7 @@ use raft::{ApplySender, Index, Raft, RaftEnd, ServerId, Status, Term, state::Cor
 use raft_disk::Storage;
 
 pub use self::{
-    rejoin::{GroupReport, Mismatch},
+    rejoin::{GroupReport, Mismatch, RestoreError, RestoreReport, is_unrecovered_copy, restore},
     serving::{Failure, OpenError, PreparedServer, RunningServer, ServerConfig, warn},
 };
 
@@ -131,8 +131,7 @@ impl DurableRaft {
     /// pieces of large requests, and for rejoining.
     #[must_use]
     pub fn add_services(&self, server: Server) -> Server {
-        let server = server.with(self.raft_service()).with(self.piece_service());
-        server.with(self.rejoin_service()).with(self.report_service())
+        server.with(self.raft_service()).with(self.piece_service()).with(self.rejoin_service())
     }
 
     /// Returns the lab's handle to this server. Its [`Raft::service`] panics. Its
@@ -190,12 +189,11 @@ impl DurableRaft {
     }
 }
 
-/// Returns the [`layout`] of the note that a server stores for rejoining, and those of the messages
-/// of its two services, so that a test can notice a change of the data format or the protocol.
-pub fn rejoin_layouts() -> [String; 3] {
+/// Returns the [`layout`] of the note that a server stores for rejoining, and that of the messages
+/// of its service, so that a test can notice a change of the data format or the protocol.
+pub fn rejoin_layouts() -> [String; 2] {
     [
         layout::<rejoin::Note>(),
         layout::<rejoin::RejoinServiceRequest>() + &layout::<rejoin::RejoinServiceResponse>(),
-        layout::<rejoin::ReportServiceRequest>() + &layout::<rejoin::ReportServiceResponse>(),
     ]
 }

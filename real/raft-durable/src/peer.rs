@@ -13,10 +13,10 @@ use tarpc::{
 use crate::{DurableRaft, ServerState};
 
 /// Distinguishes the directories that have had the same server id. A server draws a random
-/// directory id when it recovers from a loss of data.
+/// directory id when it recovers from a loss of data, or starts on a restored directory.
 pub(super) type DirectoryId = u64;
 
-/// The id of a directory that has never recovered. Its server sends the plain requests of the labs.
+/// The id of any other directory. Its server sends the plain requests of the labs.
 pub(super) const ORIGINAL_DIRECTORY: DirectoryId = 0;
 
 /// The endpoint through which a real server sends Raft's requests to one peer.

@@ -8,6 +8,7 @@ mod group;
 mod note;
 mod record;
 mod recovery;
+mod restore;
 #[cfg(test)]
 mod tests;
 
@@ -36,12 +37,15 @@ use tokio::{
 };
 
 pub(super) use self::note::Note;
+pub use self::{
+    group::GroupReport,
+    record::Mismatch,
+    restore::{RestoreError, RestoreReport, is_unrecovered_copy, restore},
+};
 use self::{
-    directories::REPLACED,
     record::{Membership, Record},
     recovery::{Answer, Question, Recovery, Report, log_end},
 };
-pub use self::{group::GroupReport, record::Mismatch};
 use crate::{
     DurableRaft,
     peer::{DirectoryId, ORIGINAL_DIRECTORY},
@@ -62,42 +66,21 @@ const PEER_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 const PEER_REQUEST_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// The error that is logged when a majority of the group has lost data.
-const MAJORITY_LOST_DATA_MESSAGE: &str = "most servers of this group have lost data, so acknowledged writes may be gone and \
-    this server will not vote. If you have no better copy of a directory, restart all servers of the \
-    group with --accept-loss. They then continue from the most complete surviving log";
+const MAJORITY_LOST_DATA_MESSAGE: &str = "most servers of this group run on empty directories or on copies, so this server \
+    will not vote. Start them on their original directories. If those are gone, stop all servers, \
+    run `kvctl restore OUT DIR…` on their directories, and start them on OUT/0, OUT/1 and so on";
 
 #[tarpc::service]
 pub(super) trait RejoinService {
     /// Asks another server of the group for its state.
-    async fn rejoin(question: Question) -> Answer;
-    /// Handles a Raft request from a server that has recovered, and so has a new directory id.
+    async fn rejoin(question: Question) -> Report;
+    /// Returns what the server knows about its group.
+    async fn group() -> GroupReport;
+    /// Handles a Raft request from a server whose directory does not have the original id.
     async fn raft(directory: DirectoryId, request: RaftServiceRequest) -> RaftServiceResponse;
 }
 
-/// A service of its own, because not every server of protocol 4 offers it.
-#[tarpc::service]
-pub(super) trait ReportService {
-    /// Like [`RejoinService::rejoin`], for a recovering server.
-    async fn report(question: Question) -> Report;
-}
-
 type RejoinClient = RejoinServiceClient<ClientEnd<RejoinServiceRequest, RejoinServiceResponse>>;
-
-/// Sends `question` to a peer. A recovering server asks for a whole report, if the peer offers that.
-async fn ask(peer: &End, question: Question) -> Result<Report, RpcError> {
-    let client = RejoinClient::from(peer.client());
-    if question.record.membership == Membership::Recovering {
-        // A call to an unknown service looks like a lost message, so ask a question first that only
-        // a server with reports answers with `REPLACED`. No group has zero servers.
-        let record = Record { directory: REPLACED, ..Record::new(Membership::Empty, 0) };
-        let probe = client.rejoin(context::current(), Question { record, ..question }).await?;
-        if probe.found_directory == Some(REPLACED) {
-            let client = ReportServiceClient::from(peer.client());
-            return client.report(context::current(), question).await;
-        }
-    }
-    client.rejoin(context::current(), question).await.map(Report::from)
-}
 
 /// The recovery state of a server whose disk may be replaced.
 #[derive(Debug)]
@@ -121,16 +104,13 @@ impl RejoinState {
         }
         let stored = persister.note();
         let mut note = if stored.is_empty() {
-            // A directory in data format 1 has no note.
-            let is_empty = persister.raft_state_size() == 0;
-            let membership = if is_empty { Membership::Empty } else { Membership::Member };
-            Record::new(membership, peers.len()).into()
+            Note::implied(persister.raft_state_size() > 0, peers.len())
         } else {
             Note::decode(&stored).unwrap_or_else(|error| panic!("saved note: {error}"))
         };
         note.record.check_group_size(peers.len()).unwrap_or_else(|mismatch| panic!("{mismatch}"));
         note.record.identity.servers = peers.len();
-        if persister.is_copy() {
+        if persister.is_copy() && note.record.membership != Membership::Empty {
             tracing::warn!("the data directory was copied, or its files have got other inodes");
             note = note.marked_as_copy();
         }
@@ -142,7 +122,7 @@ impl RejoinState {
             // files are copies, or that the log was truncated.
             drop(persister.save_note(note.encode().into()));
         }
-        let mut recovery = Recovery::new(me, note, rand::random(), persister.accepts_loss());
+        let mut recovery = Recovery::new(me, note, rand::random());
         if persister.awaits_init() {
             recovery.forbid_founding();
         }
@@ -321,7 +301,8 @@ impl DurableRaft {
             rejoining.lock_recovery().record_failed_call(server);
             rejoining.answered.notify_one();
         };
-        let mut call = pin!(ask(peer, question));
+        let peer = RejoinClient::from(peer.client());
+        let mut call = pin!(peer.rejoin(context::current(), question));
         let answer = match timeout(PEER_ANSWER_TIMEOUT, &mut call).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) => return no_answer(),
@@ -391,7 +372,9 @@ fn log_membership_change(before: Membership, now: Membership) {
         }
         (_, Membership::Recovering) => tracing::warn!("this server has lost its data. {next}"),
         (Membership::Founder, Membership::Member) => {
-            tracing::info!("no server has stored data yet, so the servers are forming a new group");
+            tracing::info!(
+                "no server has taken part in a group yet, so they are forming a new one"
+            );
         }
         (_, Membership::Member) => {
             tracing::info!("this server has all its data again, and is a full member of its group");
@@ -419,7 +402,7 @@ impl DurableRaft {
         let note = Storage::note_in(directory).and_then(|note| Note::decode(&note).ok());
         let stored = note.map(|note| note.record);
         stored.map_or(Ok(()), |record| record.check_group_size(peers.len()))?;
-        let stored = stored.filter(|record| record.membership != Membership::Empty);
+        let stored = stored.filter(|record| !record.is_blank());
         let record = stored.unwrap_or(Record::new(Membership::Empty, peers.len()));
         let ask = |peer: &End| {
             let peer = RejoinClient::from(peer.client());
@@ -431,13 +414,13 @@ impl DurableRaft {
         let calls: Vec<_> = others.map(|(_, peer)| ask(peer)).collect();
         let (deadline, mut foreign) = (Instant::now() + PEER_ANSWER_TIMEOUT, Vec::new());
         for call in calls {
-            if let Ok(Ok(Ok(answer))) = timeout_at(deadline, call).await
+            if let Ok(Ok(Ok(Report { answer, .. }))) = timeout_at(deadline, call).await
                 && record.conflicts_with(&answer.record)
             {
-                foreign.push(answer.record.identity);
+                foreign.push(answer.record);
             }
         }
-        record.identity.check_foreign_peers(&foreign)
+        record.check_foreign_peers(&foreign)
     }
 
     /// Waits until this server finds that its peers belong to another group, which may never
@@ -457,14 +440,6 @@ impl DurableRaft {
         let raft = self.clone();
         Service::new("RejoinService", move |ctx, request| {
             RejoinService::serve(raft.clone()).serve(ctx, request)
-        })
-    }
-
-    /// Returns the RPC service that answers recovering servers.
-    pub(super) fn report_service(&self) -> Service {
-        let raft = self.clone();
-        Service::new("ReportService", move |ctx, request| {
-            ReportService::serve(raft.clone()).serve(ctx, request)
         })
     }
 
@@ -525,13 +500,11 @@ impl RejoinService for DurableRaft {
         self.unless_replaced(sender, directory, handler).await.flatten().unwrap_or(refusal)
     }
 
-    async fn rejoin(self, context: context::Context, question: Question) -> Answer {
-        self.report(context, question).await.answer
+    async fn group(self, _: context::Context) -> GroupReport {
+        self.group_report()
     }
-}
 
-impl ReportService for DurableRaft {
-    async fn report(self, _: context::Context, question: Question) -> Report {
+    async fn rejoin(self, _: context::Context, question: Question) -> Report {
         if let Some(rejoining) = &self.state.rejoining
             && rejoining.lock_recovery().should_ask_back(&question)
         {
@@ -547,6 +520,7 @@ impl ReportService for DurableRaft {
                     log_end: log_end(core),
                     acknowledged: None,
                     found_directory: Some(question.record.directory),
+                    is_replaced: false,
                 })
             }
         });

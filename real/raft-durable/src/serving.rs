@@ -38,10 +38,8 @@ pub struct ServerConfig {
     pub owner: String,
     /// The limit on the size of the service's state.
     pub store_bytes_max: Option<usize>,
-    /// Whether the directory was restored from a copy, as with `kvserver --restored`.
+    /// Whether the directory was rolled back unnoticeably, as with `kvserver --restored`.
     pub is_restored: bool,
-    /// Whether to continue if most servers have lost data, as with `kvserver --accept-loss`.
-    pub accepts_loss: bool,
     /// Whether servers on empty directories wait for [`DurableRaft::allow_founding`], which is the
     /// default. Otherwise they found a new group, even if their volumes are just not mounted.
     pub awaits_init: bool,
@@ -103,7 +101,6 @@ impl ServerConfig {
             owner: owner.into(),
             store_bytes_max: None,
             is_restored: false,
-            accepts_loss: false,
             awaits_init: true,
         }
     }
@@ -137,9 +134,6 @@ impl ServerConfig {
         persister = persister.replaceable();
         if self.awaits_init {
             persister = persister.awaiting_init();
-        }
-        if self.accepts_loss {
-            persister = persister.accepting_loss();
         }
         if self.is_restored {
             persister = persister.restored();
@@ -251,13 +245,14 @@ impl Drop for RunningServer {
 fn advice_for_role(role: &str) -> Option<&'static str> {
     match role {
         "waiting" => Some(
-            "waits for its group. Start all servers on their original data directories. If the \
-             group is new, call `allow_founding` on each server, at this start only",
+            "waits for its group. Start all servers on their original data directories, or all on \
+             restored ones. If the group is new, call `allow_founding` on each server, at this \
+             start only",
         ),
         "lost" => Some(
-            "will not vote, because most servers of its group have lost data. If you have no \
-             better copy of a directory, restart all servers with `ServerConfig::accepts_loss`. \
-             Acknowledged writes may then be gone",
+            "will not vote, because most servers of its group run on empty directories or on \
+             copies. Start them on their original directories. If those are gone, stop all \
+             servers, and start them on the directories that `raft_durable::restore` writes",
         ),
         _ => None,
     }

@@ -68,6 +68,10 @@ pub enum Step {
         /// executed, and the only result is [`Frame::postponed`](crate::Frame::postponed).
         is_pipelined: bool,
     },
+    /// Takes the place of a write for which the store has no room, and returns
+    /// [`Frame::postponed`](crate::Frame::postponed). It counts as a write, so that the client's
+    /// session keeps this result.
+    Refuse,
 }
 
 /// The condition under which [`Step::Set`] takes effect.
@@ -92,7 +96,8 @@ impl Step {
             | Step::Append(..)
             | Step::Add(..)
             | Step::Delete(_)
-            | Step::Take(_) => false,
+            | Step::Take(_)
+            | Step::Refuse => false,
         }
     }
 
@@ -105,9 +110,8 @@ impl Step {
                 keys.iter_mut().collect()
             }
             Step::Set { pairs, .. } => pairs.iter_mut().map(|(key, _)| key).collect(),
-            Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes | Step::Limits { .. } => {
-                Vec::new()
-            }
+            Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes => Vec::new(),
+            Step::Limits { .. } | Step::Refuse => Vec::new(),
         }
     }
 

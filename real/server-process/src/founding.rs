@@ -59,7 +59,7 @@ impl FoundedPart {
         format!(
             "no server with data of the {part} has been found. If the {part} is new, run `kvctl \
              {flag} HOST:PORT,… init` once. Otherwise start its servers on their original data \
-             directories"
+             directories, or all of them on those that `kvctl restore` has written"
         )
     }
 }
@@ -84,7 +84,8 @@ pub async fn found_group(servers: &[End], time_limit: Duration) -> anyhow::Resul
     let (deadline, mut has_begun) = (Instant::now() + time_limit, false);
     loop {
         let reports = ask_all(servers).await;
-        let is_founded = |report: &Option<GroupReport>| report.is_some_and(|it| it.is_founded);
+        let is_founded =
+            |report: &Option<GroupReport>| report.as_ref().is_some_and(|it| it.is_founded);
         if !has_begun && let Some(server) = reports.iter().position(is_founded) {
             return Ok(Founding::AlreadyFounded(server));
         }

@@ -28,7 +28,7 @@ use clap::Parser;
 use labrpc::tcp::PROTOCOL;
 use raft_disk::FORMAT;
 
-pub use process::{CONTROLLER, ServerProcess};
+pub use process::{CONTROLLER, ServerProcess, owner, parse_owner};
 pub use settings::{CLUSTER, DEFAULT_WRITE_TIMEOUT_MS, Settings, address, paths};
 
 /// The exit code for invalid arguments or an invalid configuration. Other errors exit with 1.

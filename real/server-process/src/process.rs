@@ -77,10 +77,9 @@ impl ServerProcess {
             peers: peers.clone(),
             me,
             directory: settings.data.clone(),
-            owner: format!("{} of cluster {}", name(me), settings.cluster),
+            owner: owner(group, me, &settings.cluster),
             store_bytes_max: Some(settings.store_bytes_max),
             is_restored: settings.restored,
-            accepts_loss: settings.accept_loss,
             awaits_init: true,
         };
         let prepared = config.prepare().await?;
@@ -151,7 +150,6 @@ impl ServerProcess {
         services
             .with(founding::founding_service(raft))
             .with(one_group::stranger_service(strangers))
-            .with(crate::registration::default_membership_service())
             .with(self.status_reporter(raft).service())
     }
 
@@ -224,6 +222,17 @@ impl ServerProcess {
         tracing::info!("shutting down");
         Ok(())
     }
+}
+
+/// Returns the owner that the data directory of a server records.
+pub fn owner(group: &str, server: ServerId, cluster: &str) -> String {
+    format!("{group}-{server} of cluster {cluster}")
+}
+
+/// Returns the group and the cluster in an [`owner`], or `None` if it is not from that function.
+pub fn parse_owner(owner: &str) -> Option<(&str, &str)> {
+    let (name, cluster) = owner.split_once(" of cluster ")?;
+    Some((name.rsplit_once('-')?.0, cluster))
 }
 
 /// Tells the operator why the server serves nothing, unless it soon finds its group.

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use labrpc::{ClientEnd, Service};
+use labrpc::ClientEnd;
 use serde::{Deserialize, Serialize};
 
 /// A group's request to serve under its number.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Application {
     /// The group's number.
     pub gid: u64,
@@ -15,8 +15,8 @@ pub struct Application {
     pub id: u64,
     /// Whether the group has applied a configuration, which a newly founded group has not.
     pub has_data: bool,
-    /// Whether the operator has passed `--accept-loss`.
-    pub accepts_loss: bool,
+    /// If the group comes from `kvctl restore`, the IDs that its data had before.
+    pub restored_from: Option<BTreeSet<u64>>,
 }
 
 /// The changes that `kvctl readdress` has made.
@@ -73,11 +73,3 @@ pub trait MembershipService {
 
 /// An endpoint for calling one server's [`MembershipService`].
 pub type MembershipEnd = ClientEnd<MembershipServiceRequest, MembershipServiceResponse>;
-
-/// Returns the service for a program that offers no [`MembershipService`] of its own. It accepts
-/// every controller, so that `kvctl` and the other groups can still call that program.
-pub(crate) fn default_membership_service() -> Service {
-    Service::new("MembershipService", |_, _: MembershipServiceRequest| async {
-        Ok(MembershipServiceResponse::UsesController(Some(true)))
-    })
-}

@@ -38,14 +38,10 @@ pub struct Settings {
     /// Use no data directory, so that the server loses its state when it exits
     #[arg(long, group = "storage")]
     in_memory: bool,
-    /// The data directory was rolled back other than by copying files, as by a snapshot of its
+    /// This server alone was rolled back other than by copying files, as by a snapshot of its
     /// volume: wait for all other servers before voting. Leave it out once the server has caught up
     #[arg(long)]
     pub(crate) restored: bool,
-    /// If most servers of the group have lost data, continue from the most complete surviving log.
-    /// In Lab 4, also continue from copies made before an upgrade. Acknowledged writes may be gone
-    #[arg(long)]
-    pub(crate) accept_loss: bool,
     /// The size limit for all keys and values, in bytes; writes beyond it are refused
     #[arg(long, value_name = "BYTES", default_value_t = STORE_BYTES_MAX, value_parser = parse_store_bytes_max)]
     pub(crate) store_bytes_max: usize,

@@ -167,6 +167,19 @@ impl ServerGroup {
         found_group(&self.ends, RECOVERY_TIMEOUT).await.map(drop)
     }
 
+    /// Runs `kvctl restore` on the directories of these servers, which must have been stopped.
+    pub async fn restore(
+        &self,
+        out: &Path,
+        servers: impl Iterator<Item = usize>,
+    ) -> anyhow::Result<()> {
+        let mut kvctl = Command::new(self.program.with_file_name("kvctl"));
+        kvctl.arg("restore").arg(out).args(servers.map(|server| self.data_directory(server)));
+        let output = tokio::task::spawn_blocking(move || kvctl.output()).await??;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Ok(())
+    }
+
     /// Kills a server with SIGKILL. It is an error if the server has already exited by itself.
     pub fn kill(&mut self, server: usize) -> anyhow::Result<()> {
         self.ensure_running(server)?;
@@ -229,14 +242,14 @@ impl ServerGroup {
                 self.running[server] = None;
                 ensure!(
                     !status.success(),
-                    "{}-{server} exited successfully after a disk failure",
+                    "{}-{server} exited successfully although it cannot use its disk",
                     self.name
                 );
                 return Ok(status);
             }
             ensure!(
                 since.elapsed() < EXIT_TIMEOUT,
-                "{}-{server} keeps running after a disk failure",
+                "{}-{server} keeps running although it cannot use its disk",
                 self.name
             );
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -342,7 +355,7 @@ mod tests {
         let exiting_with = |code| format!("echo ' injected' >>fault; exit {code}");
         stop_server_with_broken_disk(&exiting_with(1)).await.expect("the server is correct");
         let error = stop_server_with_broken_disk(&exiting_with(0)).await.expect_err("it is wrong");
-        assert_eq!(error.to_string(), "kv-0 exited successfully after a disk failure");
+        assert_eq!(error.to_string(), "kv-0 exited successfully although it cannot use its disk");
     }
 
     #[tokio::test]

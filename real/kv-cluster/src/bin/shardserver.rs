@@ -40,7 +40,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let router = Router::new(process.party.clone(), &controller);
     tokio::spawn(router.clone().follow_controller());
     let (peers, me, persister) = process.raft_arguments();
-    let (directory, accepts_loss) = (router.directory(), persister.accepts_loss());
+    let directory = router.directory();
     let registration = Registration::new(arguments.gid, controller.clone());
     let server = GroupServer::on_storage(shardkv::Place {
         peers,
@@ -60,6 +60,6 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     process.open_redis(server.raft(), store)?;
     tokio::select! {
         ended = process.serve(services, server.raft()) => ended,
-        Err(refusal) = registration.register_server(&server, accepts_loss) => Err(refusal),
+        Err(refusal) = registration.register_server(&server) => Err(refusal),
     }
 }

@@ -119,14 +119,11 @@ impl ChunkedTransport {
         None
     }
 
-    /// Writes nothing if no shard is incomplete, so that older releases can read the snapshot.
     pub(super) fn snapshot(&self, out: &mut Vec<u8>) {
-        if !self.0.is_empty() {
-            INCOMPLETE_SHARDS_TAG.encode_into(self, out).expect("shards can be encoded");
-        }
+        INCOMPLETE_SHARDS_TAG.encode_into(self, out).expect("shards can be encoded");
     }
 
-    /// Reads what `snapshot` has written.
+    /// Reads what `snapshot` has written. Before data format 6, that may be nothing.
     pub(super) fn restore(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         if from.is_empty() {
             Ok(ChunkedTransport::default())

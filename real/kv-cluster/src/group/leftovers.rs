@@ -1,6 +1,6 @@
 //! Deletes the copies of shards that no group will ever fetch.
 //!
-//! A group that continues from an old log with `--accept-loss` may have forgotten that it handed a
+//! A group that has been restored from an old log may have forgotten that it handed a
 //! shard over. The destination has finished that transfer, so it never asks for the deletion again.
 
 use std::time::Duration;

@@ -60,8 +60,8 @@ impl Registration {
         End::local(Arc::new(Server::new().with(service)))
     }
 
-    /// Registers the group of `server`, once the server knows whether the group has data. With
-    /// `accepts_loss`, a group that has data replaces the ID that the controller has recorded.
+    /// Registers the group of `server`, once the server knows whether the group has data. A
+    /// restored group replaces the ID that the controller has recorded.
     ///
     /// # Errors
     /// Returns an error if the group has joined with other directories, or has data that the
@@ -70,11 +70,7 @@ impl Registration {
     /// # Cancel safety
     /// If the future is dropped, the controller may still record the ID. Calling this again is
     /// harmless.
-    pub async fn register_server(
-        &self,
-        server: &GroupServer,
-        accepts_loss: bool,
-    ) -> anyhow::Result<()> {
+    pub async fn register_server(&self, server: &GroupServer) -> anyhow::Result<()> {
         let (gid, id) = (self.gid, server.raft().group_id().await);
         let has_data = || server.inspect(|group| group.config.num > 0);
         // A server that sees no data may only be behind. Once a command that it has submitted is
@@ -84,8 +80,9 @@ impl Registration {
         while !has_data() && server.rsm().submit(no_op.clone()).await.is_err() {
             tokio::time::sleep(ROUND_PAUSE).await;
         }
-        let application = Application { gid, id, has_data: has_data(), accepts_loss };
-        if !Registration::apply(&self.controller, application).await {
+        let restored_from = server.raft().group_report().restored_from;
+        let application = Application { gid, id, has_data: has_data(), restored_from };
+        if !Registration::apply(&self.controller, &application).await {
             let refusal = Registration::describe_refusal(gid);
             anyhow::ensure!(application.has_data, refusal);
             anyhow::bail!(
@@ -102,10 +99,10 @@ impl Registration {
     pub fn describe_refusal(gid: Gid) -> String {
         format!(
             "group {gid} has run on data directories other than its current ones. Start its \
-             servers on those directories. If the current ones are copies from before an upgrade, \
-             start the servers once with --accept-loss, which gives up any later writes. If the \
-             data is lost for good, stop the servers, run `kvctl leave --abandon {gid}`, and start \
-             a new group with another number on empty directories"
+             servers on those directories. If the current ones are older, and you give up any later \
+             writes, start the servers on the result of `kvctl restore OUT DIR…`. If the data is \
+             lost for good, stop the servers, run `kvctl leave --abandon {gid}`, and start a new \
+             group with another number on empty directories"
         )
     }
 
@@ -113,11 +110,11 @@ impl Registration {
     ///
     /// # Cancel safety
     /// If the future is dropped, the controller may still record the ID.
-    pub async fn apply(controller: &[End], application: Application) -> bool {
+    pub async fn apply(controller: &[End], application: &Application) -> bool {
         let servers = controller.iter().map(|server| RegistryServiceClient::from(server.client()));
         let mut controller = Group::new(servers.collect());
         let ask = async |server: RegistryServiceClient<RegistryEnd>| {
-            server.admit(context::current(), application).await
+            server.admit(context::current(), application.clone()).await
         };
         loop {
             match controller.ask_all(&ask).await {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use tarpc::{context::Context, server::Serve};
 use tokio::time::Instant;
 
+use shardctrler::Config;
 use shardkv::{HandOver, Refusal};
 
 use super::{ChunkedTransport, Command, Departure, GroupMachine, GroupServer, next_piece};
@@ -37,6 +38,8 @@ pub struct Transfer {
 pub trait TransferService {
     /// Returns the group's unfinished transfers.
     async fn transfers() -> Vec<Transfer>;
+    /// Returns the group's current configuration, or `None` if this server is not the leader.
+    async fn config() -> Option<Config>;
     /// Returns whether the group is still waiting for this transfer's data.
     async fn awaits(id: HandOver) -> Result<bool, Refusal>;
     /// Returns a departing shard, or its first chunk if it is large. Returns `None` if the data has
@@ -134,6 +137,15 @@ impl TransferService for Transfers {
             seconds: since.elapsed().as_secs(),
         };
         self.refresh_unfinished_transfers().into_iter().map(transfer).collect()
+    }
+
+    async fn config(self, _: Context) -> Option<Config> {
+        let rsm = self.server.rsm();
+        if let Some(config) = rsm.read(|group| group.lab.config.clone()).await {
+            return Some(config);
+        }
+        let first = HandOver { shard: 0, num: 0 };
+        self.read_state_for_transfer(first, |group| group.lab.config.clone()).await.ok()
     }
 
     async fn awaits(self, _: Context, id: HandOver) -> Result<bool, Refusal> {

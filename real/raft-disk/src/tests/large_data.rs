@@ -134,7 +134,7 @@ fn starting_a_new_log_keeps_an_unfinished_snapshot() {
     let folder = temporary_folder();
     let real = || Box::new(RealFolder::new(folder.path()));
     let recovered =
-        journal::read_data_directory(&*real(), "server 1").expect("the directory is empty");
+        journal::read_data_directory(&*real(), Some("server 1")).expect("the directory is empty");
     let state = RaftState { head: "head".into(), ..RaftState::default() };
     let mut journal =
         Journal::start_from_recovered_data(real(), recovered, &state).expect("the write succeeds");

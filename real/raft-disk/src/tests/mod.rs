@@ -229,7 +229,7 @@ fn a_read_error_is_not_treated_as_empty_storage() {
         matches!(expect_open_error(folder.path()), Reason::Io { what, .. } if what.starts_with("read log"))
     );
     let gone = RealFolder::new(&folder.path().join("gone"));
-    assert!(matches!(journal::read_data_directory(&gone, "server 1"), Err(Reason::Io { .. })));
+    assert!(matches!(journal::read_data_directory(&gone, None), Err(Reason::Io { .. })));
 }
 
 /// If unfinished files were kept, a server that crashes repeatedly would fill its disk.

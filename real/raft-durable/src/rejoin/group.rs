@@ -1,20 +1,17 @@
 //! Founds a group, and tells its servers from those of other groups.
 
-use std::future::pending;
+use std::{collections::BTreeSet, future::pending};
 
 use labrpc::End;
 use raft::ServerId;
+use serde::{Deserialize, Serialize};
 use tarpc::context;
 
-use super::{
-    RejoinClient,
-    record::{Membership, Record},
-    recovery::{Question, Recovery},
-};
+use super::{RejoinClient, recovery::Recovery};
 use crate::DurableRaft;
 
 /// What a server knows about its group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupReport {
     /// Whether the server knows that its group has been founded.
     pub is_founded: bool,
@@ -23,6 +20,8 @@ pub struct GroupReport {
     pub id: Option<u64>,
     /// The number of servers in the group.
     pub servers: usize,
+    /// If the group comes from a [restore](crate::restore()), the ids that its data had before.
+    pub restored_from: Option<BTreeSet<u64>>,
 }
 
 impl GroupReport {
@@ -31,19 +30,27 @@ impl GroupReport {
     /// # Cancel safety
     /// The future changes nothing, so it can be dropped at any time.
     pub async fn ask(server: &End) -> Option<GroupReport> {
-        // No group has zero servers, so the server does not take the caller for a peer.
-        let question = Question { server: 0, record: Record::new(Membership::Empty, 0) };
-        let answer = RejoinClient::from(server.client()).rejoin(context::current(), question).await;
-        let record = answer.ok()?.record;
-        Some(GroupReport {
-            is_founded: record.membership.knows_group_has_formed(),
-            id: record.final_group_id(),
-            servers: record.identity.servers,
-        })
+        RejoinClient::from(server.client()).group(context::current()).await.ok()
     }
 }
 
 impl DurableRaft {
+    /// Returns what this server knows about its group.
+    pub fn group_report(&self) -> GroupReport {
+        let servers = self.state.peers.len();
+        let Some(rejoining) = &self.state.rejoining else {
+            return GroupReport { is_founded: true, id: None, servers, restored_from: None };
+        };
+        let recovery = rejoining.lock_recovery();
+        let record = recovery.membership_record();
+        GroupReport {
+            is_founded: record.membership.knows_group_has_formed(),
+            id: record.final_group_id(),
+            servers,
+            restored_from: recovery.restored_from(),
+        }
+    }
+
     /// Lets a server whose storage is [`awaiting_init`](raft_disk::Storage::awaiting_init) found its
     /// group, which it does only if no server of the group has data.
     pub fn allow_founding(&self) {

@@ -1,50 +1,55 @@
 //! Everything that the recovery rule stores. It is kept in the *note*, a small file next to the log.
 
+use std::collections::BTreeSet;
+
 use labgob::{DecodeError, Tag};
 use serde::{Deserialize, Serialize};
 
 use super::{
     directories::Directories,
-    record::{Membership, Record},
+    record::{GroupId, Identity, Membership, Record},
 };
-use crate::peer::ORIGINAL_DIRECTORY;
+use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 
 /// The tag of a stored [`Note`].
-const NOTE_TAG: Tag = Tag::new("raft::Note 5");
-/// The tag of the note in data format 4, which contains a [`Record`].
+const NOTE_TAG: Tag = Tag::new("raft::Note 6");
+/// The tag of the note in data format 5, which contains an [`OldRecord`], the number of a state
+/// that only that format's rule for backups needed, and the [`Directories`].
+const FORMAT_5_TAG: Tag = Tag::new("raft::Note 5");
+/// The tag of the note in data format 4, which contains an [`OldRecord`].
 const FORMAT_4_TAG: Tag = Tag::new("raft::Record 4");
-/// The tag of the note in data format 3, which contains a [`Record`] without its directory id.
+/// The tag of the note in data format 3, which contains an [`OldRecord`] without its directory id.
 const FORMAT_3_TAG: Tag = Tag::new("raft::Record");
 /// The tag of the note in data format 2, which contains a [`Membership`] and a number for each
 /// server.
 const FORMAT_2_TAG: Tag = Tag::new("raft::Memory");
 
-/// What a recovering server knows about its files being copies. A later variant earns more trust.
-/// This is stored, so the order of the variants must not change.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum CopyState {
-    /// The files are not copies, or the server has recovered since.
-    #[default]
-    NoCopy,
-    /// The files are copies, and there is another reason to doubt them.
-    Incomplete,
-    /// The files are copies of an intact directory, which may have changed since.
-    Unconfirmed,
-    /// All servers of the group were found on copies, so the group starts again from these files.
-    WholeBackup,
-}
+/// A [`Record`] before data format 6: the membership, the group's id and size, and the directory id.
+type OldRecord = (Membership, Option<GroupId>, usize, DirectoryId);
 
 /// The state of the recovery rule that survives a crash.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Note {
     pub(super) record: Record,
-    pub(super) copy: CopyState,
     pub(super) directories: Directories,
+    /// The ids that the group's data had before it was restored.
+    pub(super) former_ids: BTreeSet<GroupId>,
+    /// Whether the server is recovering only because its files are copies, and has changed nothing
+    /// yet. The recovery rule ignores this, but a restore counts such a directory as intact.
+    pub(super) is_intact_copy: bool,
 }
 
 impl From<Record> for Note {
     fn from(record: Record) -> Note {
-        Note { record, copy: CopyState::NoCopy, directories: Directories::default() }
+        let (directories, former_ids) = Default::default();
+        Note { record, directories, former_ids, is_intact_copy: false }
+    }
+}
+
+impl From<OldRecord> for Note {
+    fn from((membership, group, servers, directory): OldRecord) -> Note {
+        let record = Record::new(membership, servers);
+        Record { identity: Identity { group, ..record.identity }, directory, ..record }.into()
     }
 }
 
@@ -55,11 +60,14 @@ impl Note {
 
     /// Decodes a note of the current data format or of an earlier one.
     pub(super) fn decode(note: &[u8]) -> Result<Note, DecodeError> {
-        if let Ok(record) = FORMAT_4_TAG.decode::<Record>(note) {
+        if let Ok((record, _, directories)) = FORMAT_5_TAG.decode::<(OldRecord, u32, _)>(note) {
+            return Ok(Note { directories, ..record.into() });
+        }
+        if let Ok(record) = FORMAT_4_TAG.decode::<OldRecord>(note) {
             return Ok(record.into());
         }
-        if let Ok((membership, identity)) = FORMAT_3_TAG.decode(note) {
-            return Ok(Record { membership, identity, directory: ORIGINAL_DIRECTORY }.into());
+        if let Ok((membership, group, servers)) = FORMAT_3_TAG.decode(note) {
+            return Ok((membership, group, servers, ORIGINAL_DIRECTORY).into());
         }
         let Ok((membership, servers)) = FORMAT_2_TAG.decode::<(Membership, Vec<u64>)>(note) else {
             return NOTE_TAG.decode(note);
@@ -71,19 +79,29 @@ impl Note {
         Ok(Record::new(membership, servers.len()).into())
     }
 
-    /// Returns the note for a directory whose files are copies.
-    pub(super) fn marked_as_copy(self) -> Note {
-        let copy = match self.record.membership {
-            Membership::Empty => return self,
-            Membership::Recovering if self.copy < CopyState::Unconfirmed => CopyState::Incomplete,
-            _ => CopyState::Unconfirmed,
-        };
-        Note { record: self.record.marked_as_recovering(), copy, ..self }
+    /// Returns the note of a directory without one. That is an empty directory, unless it has
+    /// Raft's state in data format 1.
+    pub(super) fn implied(has_raft_state: bool, servers: usize) -> Note {
+        let membership = if has_raft_state { Membership::Member } else { Membership::Empty };
+        Record::new(membership, servers).into()
     }
 
-    /// Returns the note for a directory that may have lost data in another way than by being copied.
+    /// Returns whether the directory had lost nothing when it was last used or copied.
+    pub(super) fn is_intact(&self) -> bool {
+        self.is_intact_copy || !self.record.membership.may_have_lost_data()
+    }
+
+    /// Returns the note for a directory whose files are copies.
+    pub(super) fn marked_as_copy(self) -> Note {
+        Note { is_intact_copy: self.is_intact(), ..self.marked_as_recovering() }
+    }
+
+    /// Returns the note for a directory that may have lost data. An unused directory has nothing to
+    /// lose, and finds out by itself whether its group has been founded.
     pub(super) fn marked_as_recovering(self) -> Note {
-        let copy = self.copy.min(CopyState::Incomplete);
-        Note { record: self.record.marked_as_recovering(), copy, ..self }
+        if self.record.membership == Membership::Empty {
+            return self;
+        }
+        Note { record: self.record.marked_as_recovering(), is_intact_copy: false, ..self }
     }
 }

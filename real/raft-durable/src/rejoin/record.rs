@@ -1,5 +1,6 @@
 //! What a server records about its group, next to Raft's state, and how records are compared.
 
+use raft::Term;
 use serde::{Deserialize, Serialize};
 
 use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
@@ -11,9 +12,10 @@ pub(super) type GroupId = u64;
 /// the variants must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Membership {
-    /// The directory is empty, and the server does not know yet whether its group is new.
+    /// The directory is empty or an unused result of a restore, and the server does not know yet
+    /// whether its group is new.
     Empty,
-    /// The directory is empty because the group is new.
+    /// The server has not taken part in Raft, because its group is new.
     Founder,
     /// The server may have forgotten a vote or an entry.
     Recovering,
@@ -35,6 +37,21 @@ impl Membership {
     }
 }
 
+/// How a group's log began. Logs with different origins must never meet. This is stored, so the
+/// order of the variants must not change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Origin {
+    /// The group was founded on empty directories.
+    Empty,
+    /// The group was founded on the directories that a restore wrote.
+    Restore {
+        /// A random number that identifies the restore.
+        mark: u64,
+        /// The term in those directories.
+        term: Term,
+    },
+}
+
 /// Which group a server belongs to. Its members are the servers with ids `0..servers`. Their
 /// addresses are not part of it, because a server may move to another machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,19 +59,14 @@ pub(super) struct Identity {
     /// The group's id, or `None` until the server has learned it.
     pub(super) group: Option<GroupId>,
     pub(super) servers: usize,
+    /// `None` until a server that has started on an empty directory has learned it.
+    pub(super) origin: Option<Origin>,
 }
 
 impl Identity {
-    /// Fails if so many peers belong to other groups that the remaining servers are not a majority.
-    /// `foreign` contains the identities of those peers.
-    pub(super) fn check_foreign_peers(&self, foreign: &[Identity]) -> Result<(), Mismatch> {
-        let Some(other) = foreign.first().filter(|_| 2 * foreign.len() >= self.servers) else {
-            return Ok(());
-        };
-        Err(match (self.group, other.group) {
-            (Some(own), Some(peers)) if own != peers => Mismatch::Group { own, peers },
-            _ => Mismatch::PeersSize { listed: self.servers, peers: other.servers },
-        })
+    /// Returns whether the group comes from a restore.
+    pub(super) fn is_restored(&self) -> bool {
+        matches!(self.origin, Some(Origin::Restore { .. }))
     }
 }
 
@@ -65,7 +77,8 @@ pub enum Mismatch {
     /// The directory and the peers belong to different groups.
     #[error(
         "this directory belongs to the group with id {own:016x}, but the listed peers belong to the group \
-         with id {peers:016x}. Check the directory and the list of peers"
+         with id {peers:016x}. Check the directory and the list of peers. If the group has been \
+         restored since it used this directory, start this server on an empty one"
     )]
     Group {
         /// The group id that is recorded in the directory.
@@ -73,6 +86,12 @@ pub enum Mismatch {
         /// The group id that the peers report.
         peers: u64,
     },
+    /// The directory or the peers come from a restore, but not both from the same one.
+    #[error(
+        "this directory and those of the listed peers do not come from the same restore. Start all \
+         servers on the directories that one restore has written, or this one on an empty directory"
+    )]
+    Restore,
     /// The group size in the directory differs from the length of the list of peers.
     #[error(
         "this directory belongs to a group of {recorded} servers, but the list of peers has {listed} addresses. \
@@ -106,19 +125,39 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    /// A record without a group id.
+    /// Creates a record without a group id, for a directory that comes from no restore.
     pub(super) fn new(membership: Membership, servers: usize) -> Record {
-        let identity = Identity { group: None, servers };
+        let origin = (membership != Membership::Empty).then_some(Origin::Empty);
+        let identity = Identity { group: None, servers, origin };
         Record { membership, identity, directory: ORIGINAL_DIRECTORY }
     }
 
-    /// Fails if the record belongs to a founded group whose size is not `listed`.
+    /// Returns whether the directory is empty, and so fits any group.
+    pub(super) fn is_blank(&self) -> bool {
+        self.membership == Membership::Empty && self.identity.origin.is_none()
+    }
+
+    /// Fails if the record belongs to a group whose size is not `listed`.
     pub(super) fn check_group_size(&self, listed: usize) -> Result<(), Mismatch> {
         let recorded = self.identity.servers;
-        if recorded == listed || self.membership == Membership::Empty {
+        if recorded == listed || self.is_blank() {
             return Ok(());
         }
         Err(Mismatch::DirectorySize { listed, recorded })
+    }
+
+    /// Fails if so many peers belong to other groups that the remaining servers are not a majority.
+    /// `foreign` contains the records of those peers.
+    pub(super) fn check_foreign_peers(&self, foreign: &[Record]) -> Result<(), Mismatch> {
+        let listed = self.identity.servers;
+        let Some(other) = foreign.first().filter(|_| 2 * foreign.len() >= listed) else {
+            return Ok(());
+        };
+        Err(match (self.final_group_id(), other.final_group_id()) {
+            (Some(own), Some(peers)) if own != peers => Mismatch::Group { own, peers },
+            _ if listed == other.identity.servers => Mismatch::Restore,
+            _ => Mismatch::PeersSize { listed, peers: other.identity.servers },
+        })
     }
 
     /// Returns the group id, or `None` if the server's directory is empty and the server has only
@@ -148,6 +187,8 @@ impl Record {
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
         let ids = self.final_group_id().zip(other.final_group_id());
         let ids_differ = ids.is_some_and(|(own, other)| own != other);
-        ids_differ || self.identity.servers != other.identity.servers
+        let origins = self.identity.origin.zip(other.identity.origin);
+        let origins_differ = origins.is_some_and(|(own, other)| own != other);
+        ids_differ || origins_differ || self.identity.servers != other.identity.servers
     }
 }

@@ -11,7 +11,7 @@
 //! 1. The server takes no part in Raft. It asks **all** other servers for their term and the end of
 //!    their log. When all have answered, it asks all of them a second time.
 //! 2. If the second round shows that a majority of the group is recovering or empty, the server
-//!    goes no further, unless the operator accepts the loss.
+//!    goes no further. Only the operator can continue, with a restore.
 //! 3. It moves to the highest term in the two rounds, and grants no vote in that term.
 //! 4. Its *floor* is the end of the most up-to-date log (§5.4.1) in the two rounds. If a leader of
 //!    the highest term has answered the second round, the floor is the end of that leader's log.
@@ -83,19 +83,6 @@
 //! mounted would count as lost for good. So a server first performs steps 1 and 2 under a
 //! *provisional* id, which its peers do not store, and only then starts again under its final id.
 //!
-//! # A whole backup
-//!
-//! A directory notices that its files are copies, but not whether anything has happened since they
-//! were copied. So its server recovers, and step 2 stops a majority of such servers.
-//!
-//! The exception is a group in which **all** servers are copies. The operator has then restored a
-//! backup or moved the group, and the decisions that count are those in the copies. A server that
-//! sees this under its final id stores it, and step 2 no longer counts that server as recovering,
-//! because it has forgotten none of those decisions. No server passes step 2 before so many have
-//! stored this that the others are a minority. Those can then recover in the ordinary way, whatever
-//! the order of the servers, and whichever of them crash. A server of a whole backup keeps its id
-//! in a crash, so that it can be told if it has been replaced.
-//!
 //! # An ordinary restart
 //!
 //! A server with no reason to doubt its disk follows the same steps, but skips step 2 and does not
@@ -112,21 +99,30 @@
 //! A founder becomes a member when all servers are founders with the same group id, which server 0
 //! draws. If all directories of a group are emptied, nothing is left to tell it from a new group.
 //! So a server can be told to stay empty until the operator allows it to become a founder.
+//!
+//! # A restored group
+//!
+//! A group that went back in time would use terms and indexes again, so a restore makes a new
+//! group. Its directories have equal logs, a random mark and no id. They count as empty, and found
+//! a group if all have that mark. The first election waits until no server is a founder, so that a
+//! second use of these directories cannot learn the first id from one.
+
+use std::collections::BTreeSet;
 
 use raft::{Index, ServerId, Term, Time, request_vote::RequestVoteArgs, state::Core};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    directories::{Directories, REPLACED, final_id, is_provisional, provisional_id},
-    note::{CopyState, Note},
-    record::{GroupId, Identity, Membership, Mismatch, Record},
+    directories::{Directories, final_id, is_provisional, provisional_id, restored_id},
+    note::Note,
+    record::{GroupId, Identity, Membership, Mismatch, Origin, Record},
 };
 use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 
 /// The term and index of a log's last entry. The greater value is more up-to-date (§5.4.1).
 pub(super) type LogEnd = (Term, Index);
 
-/// A request that asks another server of the group for its state. The reply is an `Answer`.
+/// A request that asks another server of the group for its state. The reply is a [`Report`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Question {
     /// The server that asks.
@@ -134,8 +130,7 @@ pub(crate) struct Question {
     pub(super) record: Record,
 }
 
-/// The reply to a `Question`. It contains the state of the replying server at the moment when it is
-/// asked.
+/// The state of a server at the moment when it is asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Answer {
     pub(super) record: Record,
@@ -145,42 +140,28 @@ pub(crate) struct Answer {
     /// knows the asking server to have stored (its `match_index` for that server). Otherwise
     /// `None`.
     pub(super) acknowledged: Option<LogEnd>,
-    /// The directory that the answering server has found at its address for the asking server, or
-    /// [`REPLACED`].
+    /// The directory that the answering server has found at its address for the asking server.
     pub(super) found_directory: Option<DirectoryId>,
+    /// Whether another directory has taken the place of the asking server's.
+    pub(super) is_replaced: bool,
 }
 
-/// An [`Answer`], and the further facts that only a recovering server needs.
+/// An [`Answer`], and the further facts that only a recovering server is told.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Report {
     pub(super) answer: Answer,
-    pub(super) copy: CopyState,
     pub(super) directories: Directories,
+    pub(super) former_ids: BTreeSet<GroupId>,
 }
 
 impl From<Answer> for Report {
     fn from(answer: Answer) -> Report {
-        Report { answer, copy: CopyState::NoCopy, directories: Directories::default() }
+        Report { answer, directories: Directories::default(), former_ids: BTreeSet::new() }
     }
 }
 
-/// The answers of one round of questions, each with the answering server's copy state.
-type Round = Vec<(Answer, CopyState)>;
-
-/// The result of step 2 for one round.
-#[derive(Clone, Copy, Debug)]
-struct Census {
-    /// Whether a majority of the group may have forgotten a decision.
-    is_majority_forgetful: bool,
-    /// Whether all servers are copies, and most of them are copies of intact directories.
-    is_whole_backup: bool,
-}
-
-impl Census {
-    fn is_lost(self) -> bool {
-        self.is_majority_forgetful && !self.is_whole_backup
-    }
-}
+/// The answers of one round of questions.
+type Round = Vec<Answer>;
 
 /// When a question was sent. This decides whether its answer is out of date.
 #[derive(Clone, Copy, Debug)]
@@ -196,8 +177,6 @@ pub(super) struct AskedAt {
 struct PeerState {
     /// The peer's answer in the current round of questions.
     answer: Option<Answer>,
-    /// The copy state that came with `answer`.
-    copy: CopyState,
     /// The peer's latest answer in any round.
     latest: Option<Answer>,
     /// Whether the latest call to the peer has failed or timed out.
@@ -205,8 +184,8 @@ struct PeerState {
     /// Whether the peer's latest answer shows no conflict with this group's id and size, and comes
     /// from a directory that is not replaced. False until the peer has answered.
     is_verified: bool,
-    /// The peer's identity, if its latest answer shows that it belongs to another group.
-    foreign: Option<Identity>,
+    /// The peer's record, if its latest answer shows that it belongs to another group.
+    foreign: Option<Record>,
     /// The directory at the peer's address. `None` if it is unknown, empty or of another group.
     directory: Option<DirectoryId>,
     /// How often `directory` has changed.
@@ -222,15 +201,14 @@ pub(super) struct Recovery {
     /// The next [`Record`] of this server's membership, which takes effect once both that record
     /// and the log are durable.
     unsaved: Option<Record>,
-    copy: CopyState,
     directories: Directories,
+    former_ids: BTreeSet<GroupId>,
     /// The note that is on the disk.
     saved: Note,
     /// A random ID, used if this server has to choose the ID of its group.
     proposal: GroupId,
     /// The random number from which the next directory ID is made.
     directory_seed: u64,
-    accepts_loss: bool,
     may_found: bool,
     /// Whether the directory was empty when the server started. If so, it cannot be an old copy
     /// that was made while the group was being founded.
@@ -247,9 +225,9 @@ pub(super) struct Recovery {
 
 impl Recovery {
     /// Starts with the note from the disk. `proposal` is a random number.
-    pub(super) fn new(me: ServerId, note: Note, proposal: GroupId, accepts_loss: bool) -> Recovery {
-        let Note { mut record, copy, directories } = note;
-        if record.membership == Membership::Recovering && copy != CopyState::WholeBackup {
+    pub(super) fn new(me: ServerId, note: Note, proposal: GroupId) -> Recovery {
+        let mut record = note.record;
+        if record.membership == Membership::Recovering {
             record.directory = provisional_id(proposal);
         }
         if record.membership == Membership::Empty && me == 0 {
@@ -259,14 +237,13 @@ impl Recovery {
             me,
             record,
             unsaved: None,
-            copy,
-            saved: Note { record, copy, directories: directories.clone() },
-            directories,
+            directories: note.directories.clone(),
+            former_ids: note.former_ids.clone(),
+            saved: Note { record, ..note },
             proposal,
             directory_seed: proposal,
-            accepts_loss,
             may_found: true,
-            started_empty: record.membership == Membership::Empty,
+            started_empty: record.is_blank(),
             peers: vec![PeerState::default(); record.identity.servers],
             round: 0,
             previous: None,
@@ -276,7 +253,7 @@ impl Recovery {
         }
     }
 
-    /// Keeps an empty server from becoming a founder.
+    /// Keeps a server on an empty directory from becoming a founder.
     pub(super) fn forbid_founding(&mut self) {
         self.may_found = false;
     }
@@ -315,6 +292,7 @@ impl Recovery {
     pub(super) fn may_forward_to(&self, server: ServerId) -> bool {
         let own = self.record;
         let latest = self.peers[server].latest.filter(|_| self.may_send_to(server));
+        let latest = latest.filter(|answer| !answer.is_replaced);
         latest.is_some_and(|Answer { record, found_directory, .. }| match found_directory {
             // The peer calls another server under this id, so it may be in a copy of this group.
             Some(found) if found != own.directory => false,
@@ -344,11 +322,6 @@ impl Recovery {
         directory.filter(|&directory| !self.directories.is_replaced(server, directory))
     }
 
-    /// Returns the copy state on which other servers may rely, even if this server crashes.
-    fn durable_copy_state(&self) -> CopyState {
-        self.copy.min(self.saved.copy)
-    }
-
     /// Returns whether the server is stuck at step 2 of the recovery rule, because a majority has
     /// lost data.
     pub(super) fn majority_has_lost_data(&self) -> bool {
@@ -359,16 +332,17 @@ impl Recovery {
     /// part.
     pub(super) fn group_mismatch_error(&self) -> Option<Mismatch> {
         let foreign: Vec<_> = self.peers.iter().filter_map(|peer| peer.foreign).collect();
-        self.record
-            .identity
-            .check_foreign_peers(&foreign)
-            .err()
-            .filter(|_| !self.may_follow_leader())
+        self.record.check_foreign_peers(&foreign).err().filter(|_| !self.may_follow_leader())
     }
 
     /// Returns the server's membership state and the identity of its group.
     pub(super) fn membership_record(&self) -> Record {
         self.record
+    }
+
+    /// Returns the ids that the group's data had before, if the group comes from a restore.
+    pub(super) fn restored_from(&self) -> Option<BTreeSet<GroupId>> {
+        self.record.identity.is_restored().then(|| self.former_ids.clone())
     }
 
     // --- Questions and answers ---
@@ -424,20 +398,16 @@ impl Recovery {
             let progress = core.progress_of(question.server);
             acknowledged = progress.map(|(index, _)| (core.log().term(index).unwrap_or(0), index));
         }
-        let found_directory =
-            if self.directories.is_replaced(question.server, question.record.directory) {
-                Some(REPLACED)
-            } else if is_recovering && self.directories != self.saved.directories {
-                None
-            } else {
-                self.directory_of(question.server)
-            };
+        let is_replaced = self.directories.is_replaced(question.server, question.record.directory);
+        let is_unsaved = is_recovering && self.directories != self.saved.directories;
+        let found_directory = self.directory_of(question.server).filter(|_| !is_unsaved);
         let (record, term, log_end) = (self.record, core.state().0, log_end(core));
-        Report {
-            answer: Answer { record, term, log_end, acknowledged, found_directory },
-            copy: self.durable_copy_state(),
-            directories: self.directories.clone(),
+        let answer = Answer { record, term, log_end, acknowledged, found_directory, is_replaced };
+        if !is_recovering {
+            return answer.into();
         }
+        let (directories, former_ids) = (self.directories.clone(), self.former_ids.clone());
+        Report { answer, directories, former_ids }
     }
 
     /// Notes that a call to `server` has failed or is overdue.
@@ -450,7 +420,7 @@ impl Recovery {
     fn identify_peer(&mut self, asked_at: AskedAt, from: ServerId, answer: Answer) -> bool {
         let is_foreign = self.record.conflicts_with(&answer.record);
         let peer = &mut self.peers[from];
-        let Record { membership, identity, directory } = answer.record;
+        let Record { membership, directory, .. } = answer.record;
         let directory = (!is_foreign && membership != Membership::Empty).then_some(directory);
         if directory != peer.directory {
             if asked_at.directory_changes != peer.directory_changes {
@@ -462,14 +432,16 @@ impl Recovery {
         if let Some(directory) = directory.filter(|&id| !is_provisional(id)) {
             if membership == Membership::Recovering {
                 self.directories.insert_replacement(from, directory);
-            } else if answer.found_directory == Some(self.record.directory) {
+            } else if membership == Membership::Member
+                && answer.found_directory == Some(self.record.directory)
+            {
                 // A member that calls another server under this ID may be in a copy of this group.
                 self.directories.insert(from, directory);
             }
         }
         let is_replaced = directory.is_some_and(|id| self.directories.is_replaced(from, id));
         peer.latest = Some(answer);
-        peer.foreign = is_foreign.then_some(identity);
+        peer.foreign = is_foreign.then_some(answer.record);
         peer.is_silent = is_foreign || is_replaced;
         peer.is_verified = !peer.is_silent;
         !is_foreign
@@ -480,7 +452,7 @@ impl Recovery {
         &mut self,
         asked_at: AskedAt,
         from: ServerId,
-        Report { answer, copy, directories }: Report,
+        Report { answer, directories, former_ids }: Report,
         core: &mut Core,
         now: Time,
     ) {
@@ -489,7 +461,7 @@ impl Recovery {
             return;
         }
         let has_formed = self.record.membership.knows_group_has_formed();
-        if has_formed && answer.found_directory == Some(REPLACED) {
+        if has_formed && answer.is_replaced {
             return self.begin_recovery(core, now);
         }
         let is_found = answer.found_directory == Some(self.record.directory);
@@ -498,7 +470,10 @@ impl Recovery {
             return;
         }
         self.directories.merge(directories);
-        (self.peers[from].answer, self.peers[from].copy) = (Some(answer), copy);
+        if answer.record.identity.origin == self.record.identity.origin {
+            self.former_ids.extend(former_ids);
+        }
+        self.peers[from].answer = Some(answer);
         let is_replaced = !is_found && answer.found_directory.is_some_and(|id| !is_provisional(id));
         let Record { membership, identity, .. } = answer.record;
         match self.record.membership {
@@ -534,7 +509,6 @@ impl Recovery {
         // A replaced ID must not be used again.
         self.directory_seed = self.directory_seed.wrapping_add(1);
         self.record.directory = provisional_id(self.directory_seed);
-        self.copy = self.copy.min(CopyState::Incomplete);
         self.unsaved = Some(self.record);
         (self.floor, self.has_reached_floor) = (None, false);
         self.discard_answers();
@@ -575,9 +549,12 @@ impl Recovery {
     /// Returns the note if it has changed. The caller must save it once the log is durable.
     pub(super) fn unsaved_note(&self) -> Option<Note> {
         let record = self.unsaved.unwrap_or(self.record);
-        let is_recovering = record.membership == Membership::Recovering;
-        let copy = if is_recovering { self.copy } else { CopyState::NoCopy };
-        let note = Note { record, copy, directories: self.directories.clone() };
+        let note = Note {
+            record,
+            directories: self.directories.clone(),
+            former_ids: self.former_ids.clone(),
+            is_intact_copy: self.saved.is_intact_copy && is_provisional(record.directory),
+        };
         (self.unsaved.is_some() || note != self.saved).then_some(note)
     }
 
@@ -596,9 +573,6 @@ impl Recovery {
             }
             if record.directory != self.record.directory {
                 self.discard_answers();
-            }
-            if record.membership == Membership::Member {
-                self.copy = CopyState::NoCopy;
             }
             (self.record, self.unsaved) = (record, None);
         }
@@ -627,34 +601,14 @@ impl Recovery {
     /// Begins a new round of questions, and returns the answers from the round that has ended.
     fn begin_next_round(&mut self) -> Round {
         self.round += 1;
-        self.peers.iter_mut().filter_map(|peer| Some((peer.answer.take()?, peer.copy))).collect()
-    }
-
-    /// Counts the servers for step 2, including this recovering one.
-    fn take_census(&self, round: &Round) -> Census {
-        let peers = round.iter().map(|(answer, copy)| (answer.record.membership, *copy));
-        let servers = peers.chain([(Membership::Recovering, self.durable_copy_state())]);
-        let is_majority_below = |trusted| {
-            let doubtful = servers
-                .clone()
-                .filter(|&(membership, copy)| membership.may_have_lost_data() && copy < trusted);
-            doubtful.count() >= self.majority_size()
-        };
-        Census {
-            is_majority_forgetful: is_majority_below(CopyState::WholeBackup),
-            is_whole_backup: servers.clone().all(|(_, copy)| copy != CopyState::NoCopy)
-                && !is_majority_below(CopyState::Unconfirmed),
-        }
+        self.peers.iter_mut().filter_map(|peer| peer.answer.take()).collect()
     }
 
     /// Performs step 2, and returns whether the server may go on to step 3.
-    fn passes_step_2(&mut self, first: &Round, second: &Round, has_leader: bool) -> bool {
-        let census = self.take_census(second);
-        if census.is_lost() && !self.accepts_loss {
-            // While a whole backup starts, the answers of one round can be from before and after
-            // the first server has recovered.
-            let is_certain = self.take_census(first).is_lost();
-            self.is_lost = is_certain && !(self.may_follow_leader() && has_leader);
+    fn passes_step_2(&mut self, round: &Round, has_leader: bool) -> bool {
+        let doubtful = round.iter().filter(|answer| answer.record.membership.may_have_lost_data());
+        if 1 + doubtful.count() >= self.majority_size() {
+            self.is_lost = !(self.may_follow_leader() && has_leader);
             return false;
         }
         self.is_lost = false;
@@ -663,25 +617,32 @@ impl Recovery {
             self.unsaved = Some(Record { directory, ..self.unsaved.unwrap_or(self.record) });
             return false;
         }
-        if census.is_whole_backup && self.copy == CopyState::Unconfirmed {
-            self.copy = CopyState::WholeBackup;
-        }
-        !census.is_majority_forgetful || self.accepts_loss
+        true
+    }
+
+    /// Returns whether the group comes from a restore, has had no election up to `term`, and may
+    /// still have a founder.
+    fn may_have_founder(&self, round: &Round, term: Term) -> bool {
+        let formed = round.iter().filter(|it| it.record.membership.knows_group_has_formed());
+        matches!(self.record.identity.origin, Some(Origin::Restore { term: first, .. }) if term <= first)
+            && 1 + formed.count() < self.peers.len()
     }
 
     /// Performs steps 2 to 4 of the recovery rule, given the answers from two consecutive rounds of
     /// questions.
     fn recover(&mut self, first: &Round, second: &Round, core: &mut Core, now: Time) {
-        if !self.adopt_group_id(first, second) || self.has_reached_floor {
+        if !self.adopt_identity(first, second) || self.has_reached_floor {
             return;
         }
-        let answers = || first.iter().chain(second).map(|(answer, _)| answer);
+        let answers = || first.iter().chain(second);
         let term = answers().map(|answer| answer.term).max().unwrap_or(0);
-        let leader = answers()
-            .skip(first.len())
-            .find(|answer| answer.acknowledged.is_some() && answer.term == term);
+        if self.may_have_founder(second, term.max(core.state().0)) {
+            return;
+        }
+        let leader =
+            second.iter().find(|answer| answer.acknowledged.is_some() && answer.term == term);
         let is_recovering = self.record.membership == Membership::Recovering;
-        if is_recovering && !self.passes_step_2(first, second, leader.is_some()) {
+        if is_recovering && !self.passes_step_2(second, leader.is_some()) {
             return;
         }
         if !self.may_follow_leader() {
@@ -698,34 +659,39 @@ impl Recovery {
         self.floor = Some(self.floor.map_or(floor, |earlier| earlier.min(floor)));
     }
 
-    /// Adopts the group's id if this server has none. Returns false if its peers disagree about it.
-    fn adopt_group_id(&mut self, first: &Round, second: &Round) -> bool {
+    /// Adopts the group's id and origin if this server lacks them. Returns false if its peers
+    /// disagree about them.
+    fn adopt_identity(&mut self, first: &Round, second: &Round) -> bool {
         if self.record.identity.group.is_some() {
             return true;
         }
-        let mut ids =
-            first.iter().chain(second).filter_map(|(answer, _)| answer.record.saved_group_id());
-        let known = ids.next();
-        if ids.any(|id| Some(id) != known) {
+        let records = first.iter().chain(second).map(|answer| answer.record);
+        let ids = records.clone().filter_map(|record| record.saved_group_id());
+        let origins = records.chain([self.record]).filter_map(|record| record.identity.origin);
+        let (known, origin) = (ids.clone().next(), origins.clone().next());
+        if ids.map(Some).any(|id| id != known) || origins.map(Some).any(|it| it != origin) {
             return false;
         }
         // A group that was founded in data format 1 or 2 has no id yet.
         let all_have_answered = first.len().min(second.len()) + 1 == self.peers.len();
-        if let Some(id) = known.or((self.me == 0 && all_have_answered).then_some(self.proposal)) {
-            self.unsaved = Some(self.record.with_group_id(id));
+        let draws_id = self.me == 0 && all_have_answered && origin == Some(Origin::Empty);
+        let group = known.or(draws_id.then_some(self.proposal));
+        let identity = Identity { group, origin, ..self.record.identity };
+        if identity != self.record.identity {
+            self.unsaved = Some(Record { identity, ..self.record });
         }
         true
     }
 
     /// Ends a round of questions whose answers show that no server has taken part in Raft yet.
     /// Makes this server a founder of a new group if this was the second such round, or if a
-    /// majority of the servers have empty directories.
+    /// majority of the servers have unused directories.
     fn try_to_become_founder(&mut self) {
         let first_server = self.peers[0].answer;
         let answers = self.begin_next_round();
         let empty = 1 + answers
             .iter()
-            .filter(|(answer, _)| answer.record.membership == Membership::Empty)
+            .filter(|answer| answer.record.membership == Membership::Empty)
             .count();
         let group = match first_server {
             Some(answer) => answer.record.identity.group,
@@ -733,14 +699,21 @@ impl Recovery {
             // saved, because it may have chosen that id before a crash or on an earlier disk.
             None => answers
                 .iter()
-                .find_map(|(answer, _)| answer.record.saved_group_id())
+                .find_map(|answer| answer.record.saved_group_id())
                 .or(Some(self.proposal)),
         };
+        // An empty directory must not found a group together with restored ones.
+        let origin_of = |record: Record| record.identity.origin.unwrap_or(Origin::Empty);
+        let origin = origin_of(self.record);
+        let is_restored = self.record.identity.is_restored();
+        let may_found = (self.may_found || is_restored)
+            && answers.iter().all(|answer| origin_of(answer.record) == origin);
         let is_second_round = self.previous.replace(answers).is_some();
-        if self.may_found && (is_second_round || empty >= self.majority_size()) {
-            let identity = Identity { group, ..self.record.identity };
-            self.unsaved =
-                Some(Record { membership: Membership::Founder, identity, ..self.record });
+        if may_found && (is_second_round || empty >= self.majority_size()) {
+            let identity = Identity { group, origin: Some(origin), ..self.record.identity };
+            let directory =
+                if is_restored { restored_id(self.directory_seed) } else { self.record.directory };
+            self.unsaved = Some(Record { membership: Membership::Founder, identity, directory });
         }
     }
 
@@ -753,7 +726,9 @@ impl Recovery {
             return;
         }
         for peer in &mut self.peers {
-            peer.answer.take_if(|answer| answer.record != self.record);
+            peer.answer.take_if(|Answer { record, .. }| {
+                record.membership != Membership::Founder || record.identity != self.record.identity
+            });
         }
         if self.is_round_complete() {
             self.unsaved = Some(Record { membership: Membership::Member, ..self.record });

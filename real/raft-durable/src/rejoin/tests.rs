@@ -3,8 +3,9 @@
 //! saves, and the network splits. Disks are emptied, cut short, or replaced by a copy from any
 //! earlier instant, within the limits that the manual states. Servers move to new machines while
 //! the old machines keep running under the same ids. Servers, even a majority, boot without their
-//! volumes and later with them. The properties of Figure 3 are checked after every event, and each
-//! run must end with a leader and with every server recovered.
+//! volumes and later with them. The group is restored, also twice from one result, and directories
+//! of its abandoned histories come back. The properties of Figure 3 are checked after every event,
+//! and each run must end with a leader and with every server recovered.
 
 mod directory;
 mod rule;
@@ -33,6 +34,11 @@ fn assert_group_survives_disk_faults(servers: usize) {
     let faults = [emptied, restored, copied, undeclared, cut, moved, counts.remounted];
     // A lone server has no peer to recover from, so it only crashes.
     assert!(servers == 1 || faults.iter().all(|count| *count > seed_count() / 10));
+    let FaultAndCommitCounts { group_restored, reused_on_all, reused_on_one, returned, .. } =
+        counts;
+    assert!(group_restored > seed_count() / 10 && reused_on_all > seed_count() / 10);
+    assert!(servers == 1 || reused_on_one > seed_count() / 10 && returned > seed_count() / 10);
+    assert!(servers < 3 || counts.reused_on_majority > 0);
     assert!(servers < 3 || counts.majority_unmounted > seed_count() / 10);
 }
 

@@ -58,7 +58,7 @@ impl RaftService for DurableRaft {
     }
 }
 
-/// Pins the wire format of protocol 4. If it changes after a release, raise
+/// Pins the wire format of pieces. If it changes after a release, raise
 /// `labrpc::tcp::PROTOCOL`.
 #[test]
 fn the_wire_format_of_pieces_is_unchanged() {

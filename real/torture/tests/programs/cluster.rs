@@ -8,8 +8,8 @@ use std::{
 use serde_json::Value;
 
 use crate::harness::{
-    command_for_program, create_two_authorities, kvctl, kvctl_output, random_loopback_host,
-    tls_folder, wait_until_healthy,
+    command_for_program, copy_directory, create_two_authorities, kvctl, kvctl_output,
+    random_loopback_host, read_all_files, tls_folder, wait_until_healthy,
 };
 
 /// A running `kvctl cluster`. Dropping it stops the command and all its servers.
@@ -69,6 +69,38 @@ fn a_cluster_can_be_stopped_and_restarted() {
     let mut cluster = Cluster::start(&host, &data, &[]);
     assert_eq!(ask(&["get", "k"]), "vw");
     assert!(cluster.stop());
+}
+
+/// Each group is in another state: untouched, as after a crash while the new directories were
+/// written, and as after a crash while they were moved into place.
+#[test]
+fn a_copied_folder_is_restored_even_after_a_crash() {
+    let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
+    let path = |name: &str| folder.path().join(name);
+    let text = |name: &str| path(name).to_string_lossy().into_owned();
+    let controller = format!("{host}:7200,{host}:7201,{host}:7202");
+    let target = ["--controller", &controller, "--timeout", "60"];
+    let mut cluster = Cluster::start(&host, &text("original"), &[]);
+    kvctl_output(&[&target[..], &["put", "k", "v"]].concat());
+    wait_until_healthy(&target);
+    assert!(cluster.stop());
+    for server in fs::read_dir(path("original/lab-4")).expect("it exists").flatten() {
+        copy_directory(&server.path(), &path("copy/lab-4").join(server.file_name()));
+    }
+    copy_directory(&path("copy/lab-4/group-1-0"), &path("copy/lab-4/group-1-restoring/0"));
+    let [out, first, second] =
+        ["restored", "0", "1"].map(|name| text(&format!("copy/lab-4/group-2-{name}")));
+    kvctl_output(&["restore", &out, &first, &second]);
+    [&first, &second].into_iter().try_for_each(fs::remove_dir_all).expect("they exist");
+    fs::rename(format!("{out}/0"), &first).expect("it exists");
+    for _ in 0..2 {
+        let mut cluster = Cluster::start(&host, &text("copy"), &[]);
+        assert_eq!(kvctl_output(&[&target[..], &["get", "k"]].concat()), "v");
+        wait_until_healthy(&target);
+        assert!(cluster.stop());
+    }
+    let kept = read_all_files(&path("copy/lab-4/controller-before-restore/0"));
+    assert!(kept == read_all_files(&path("original/lab-4/controller-0")));
 }
 
 /// The first run uses the former default folder, which moves only once its servers have stopped.

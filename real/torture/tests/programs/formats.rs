@@ -4,7 +4,11 @@
 #[path = "../../../kv-cluster/src/bin/ctrlerd/stored.rs"]
 mod ctrlerd;
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
+};
 
 use kv_cluster::{
     Command, Kv,
@@ -38,21 +42,13 @@ impl<Req: DeserializeOwned, Resp: DeserializeOwned> MessageLayout for ClientEnd<
     }
 }
 
-/// The recorded services that no released program calls, and that servers no longer offer.
-const UNUSED_SERVICES: [&str; 1] = ["registration"];
-
-fn without_unused_parts(recording: &str) -> String {
-    let is_used = |part: &&str| !UNUSED_SERVICES.contains(&part.lines().next().unwrap_or_default());
-    recording.split("\n# ").filter(is_used).collect::<Vec<_>>().join("\n# ")
-}
-
 #[track_caller]
 fn assert_matches_recording(name: &str, number: u32, parts: &[(&str, String)]) {
     let parts: Vec<String> =
         parts.iter().map(|(title, layout)| format!("# {title}\n{layout}")).collect();
     let (now, file) = (parts.join("\n"), format!("{name}-{number}.txt"));
     let recorded = stored_data::path(&file);
-    if fs::read_to_string(&recorded).is_ok_and(|before| without_unused_parts(&before) == now) {
+    if fs::read_to_string(&recorded).is_ok_and(|before| before == now) {
         return;
     }
     let new = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file);
@@ -86,12 +82,13 @@ fn the_stored_types_match_the_format_version() {
         ("shard on its way", layout::<Shard>()),
     ];
     let raft = [("raft", layout::<raft::ready::Head>()), ("entry", layout::<raft::log::Entry>())];
-    let [note, ..] = raft_durable::rejoin_layouts();
+    let [note, _] = raft_durable::rejoin_layouts();
     let real_servers = [
         ("note", note),
         ("command of ctrlerd", layout::<Request<ctrlerd::Command>>()),
         ("group IDs of ctrlerd", layout::<BTreeMap<Gid, u64>>()),
         ("group records of ctrlerd", layout::<ctrlerd::GroupRecords>()),
+        ("former group IDs of ctrlerd", layout::<BTreeMap<Gid, BTreeSet<u64>>>()),
         ("chunk of a shard", layout::<Chunk>()),
         ("incomplete shards", layout::<ChunkedTransport>()),
     ];
@@ -103,7 +100,7 @@ fn the_stored_types_match_the_format_version() {
 /// a new protocol version.
 #[test]
 fn the_messages_match_the_protocol_version() {
-    let [_, rejoining, reports] = raft_durable::rejoin_layouts();
+    let [_, rejoining] = raft_durable::rejoin_layouts();
     let parts = [
         ("Raft", RaftEnd::layout()),
         ("Lab 3", ServiceEnd::<Kv>::layout()),
@@ -120,7 +117,6 @@ fn the_messages_match_the_protocol_version() {
         ("chunks of a shard", ShardPieceEnd::layout()),
         ("contents of a chunk", layout::<Chunk>()),
         ("strangers", ClientEnd::<StrangerServiceRequest, StrangerServiceResponse>::layout()),
-        ("reports", reports),
     ];
     assert_matches_recording("protocol", PROTOCOL, &parts);
 }

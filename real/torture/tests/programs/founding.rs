@@ -67,7 +67,7 @@ fn init_needs_every_server_and_never_replaces_data() {
     assert!(error.contains("the group has 3 servers, but the list has 2"), "{error}");
     group.restart(2);
     assert!(kvctl_output(&["--servers", &addresses, "init"]).contains("nothing was changed"));
-    wait_for_advice(&["--servers", &addresses], "--accept-loss");
+    wait_for_advice(&["--servers", &addresses], "kvctl restore");
 }
 
 /// The controller's volumes are missing, and the operator founds it again by mistake.
@@ -81,9 +81,9 @@ fn a_new_controller_refuses_a_group_that_has_data() {
     kvctl_output(&[&target[..], &["put", "k", "v"]].concat());
     controller.servers.clear();
     (0..3).for_each(|id| fs::remove_dir_all(controller.folder(id)).expect("it exists"));
-    controller.restart_all(&[]);
+    controller.restart_all();
     controller.init();
-    group.restart_all(&[]);
+    group.restart_all();
     wait_until("a server of the group has been refused", || {
         let refusal = "the controller does not know the data of group 1";
         group.servers.iter_mut().any(|server| server.has_logged(refusal))

@@ -1,13 +1,16 @@
 //! Helpers that start server processes and run `kvctl` against them.
 
 use std::{
+    collections::BTreeMap,
+    ffi::OsString,
     fs,
     io::{BufRead, BufReader},
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     sync::mpsc,
     thread,
-    time::{Duration, Instant},
+    time::{Duration, Instant, UNIX_EPOCH},
 };
 
 use labrpc::tcp::Party;
@@ -272,11 +275,18 @@ impl Group {
         self.folders[id] += "-new";
     }
 
-    /// Kills all servers, and starts them with these additional flags.
-    pub(crate) fn restart_all(&mut self, flags: &[&str]) {
+    /// Kills all servers, and starts them again.
+    pub(crate) fn restart_all(&mut self) {
         self.servers.clear();
-        self.servers =
-            (0..3).map(|id| Server::start(self.server_command(id).args(flags))).collect();
+        self.servers = (0..3).map(|id| Server::start(&mut self.server_command(id))).collect();
+    }
+
+    /// Kills all servers, and starts them on a restore of their directories. Returns its report.
+    pub(crate) fn restore(&mut self) -> String {
+        self.servers.clear();
+        let report = restore_in_place(&self.folders);
+        self.restart_all();
+        report
     }
 
     pub(crate) fn restart(&mut self, id: usize) {
@@ -358,6 +368,38 @@ pub(crate) fn kvctl_output(arguments: &[&str]) -> String {
     let output = kvctl(arguments);
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
+}
+
+/// Replaces a group's directories with the result of `kvctl restore`, and returns its report.
+pub(crate) fn restore_in_place(folders: &[String; 3]) -> String {
+    let out = tempfile::tempdir().expect("a folder");
+    let [first, second, third] = folders;
+    let report = kvctl_output(&["restore", &out.path().to_string_lossy(), first, second, third]);
+    for (id, folder) in folders.iter().enumerate() {
+        copy_directory(&out.path().join(id.to_string()), Path::new(folder));
+    }
+    report
+}
+
+/// Returns the names and contents of all files in a directory.
+pub(crate) fn read_all_files(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
+    let files = fs::read_dir(directory).expect("it exists").map(|file| file.expect("a file"));
+    files.map(|file| (file.file_name(), fs::read(file.path()).expect("it can be read"))).collect()
+}
+
+/// Makes the files of an unpacked directory look like the ones that its server wrote.
+pub(crate) fn mark_as_original(directory: &Path) {
+    let origin = directory.join("origin");
+    let Ok(file) = fs::metadata(&origin) else { return };
+    // Without a birth time, the change time of a second file counts.
+    let born = file
+        .created()
+        .map_or(0, |time| time.duration_since(UNIX_EPOCH).expect("a time").as_nanos());
+    fs::write(directory.join("origin-a"), "").expect("the write succeeds");
+    let witness = fs::metadata(directory.join("origin-a")).expect("it exists");
+    let (inode, seconds, nanos) = (file.ino(), witness.ctime(), witness.ctime_nsec());
+    let record = format!("inode {inode}, born {born}\norigin-a changed {seconds}.{nanos:09}\n");
+    fs::write(origin, record).expect("the write succeeds");
 }
 
 /// Replaces the directory `to` with a copy of `from`.

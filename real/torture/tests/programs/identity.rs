@@ -1,17 +1,11 @@
 //! A server refuses a data directory or a list of peers that belongs to another group, and the
 //! controller refuses a group that has been started afresh.
 
-use std::{collections::BTreeMap, ffi::OsString, fs, path::Path, process::Command};
+use std::{fs, path::Path, process::Command};
 
 use crate::harness::{
-    Group, Server, command_for_program, kvctl, kvctl_output, random_loopback_host,
+    Group, Server, command_for_program, kvctl, kvctl_output, random_loopback_host, read_all_files,
 };
-
-/// Returns the names and contents of all files in a directory.
-fn read_all_files(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
-    let files = fs::read_dir(directory).expect("it exists").map(|file| file.expect("a file"));
-    files.map(|file| (file.file_name(), fs::read(file.path()).expect("it can be read"))).collect()
-}
 
 /// Returns a group with one key. Its server 0 has recorded the group's ID and is stopped.
 fn group_with_server_0_stopped(value: &str) -> Group {
@@ -31,7 +25,7 @@ fn command_for_server_0(peers: &str, directory: &Path) -> Command {
 /// Asserts that a server exits with status 1 and the `expected` message, and changes no file in
 /// `directory`.
 #[track_caller]
-fn assert_server_refuses_directory(peers: &str, directory: &Path, expected: &str) {
+pub(crate) fn assert_server_refuses_directory(peers: &str, directory: &Path, expected: &str) {
     let before = read_all_files(directory);
     // Occupy the server's port, so that a server that does not detect the mismatch fails instead of
     // running forever.

@@ -197,7 +197,7 @@ fn stored_replies_do_not_pile_up_across_restarts() {
                 pipeline.get_del(key);
             }
             assert!(pipeline.query(&mut client) == Ok(vec![value.clone(); 16]));
-            group.restart_all(&[]);
+            group.restart_all();
         }
         let mut client = connect(&group, 0);
         wait_until("a snapshot has only one value and a few replies", || {

@@ -23,6 +23,7 @@ mod redis_comparison;
 mod released_data;
 mod released_service;
 mod replaced_disks;
+mod restore;
 mod slots;
 mod slow_network;
 mod strangers;

@@ -10,8 +10,9 @@ use shardkv::key2shard;
 use tempfile::TempDir;
 
 use crate::harness::{
-    Group, Server, copy_directory, kvctl, kvctl_output, random_loopback_host, tls_folder,
-    wait_for_advice, wait_until, wait_until_healthy,
+    Group, Server, copy_directory, kvctl, kvctl_output, mark_as_original, random_loopback_host,
+    reconfigure_directly, restore_in_place, tls_folder, wait_for_advice, wait_until,
+    wait_until_healthy,
 };
 
 #[derive(Clone, Copy, PartialEq)]
@@ -143,7 +144,7 @@ impl Cluster {
                 copy_directory(group.folder(id), &backup.path().join(format!("{number}-{id}")));
             });
         }
-        self.groups.iter_mut().for_each(|group| group.restart_all(&[]));
+        self.groups.iter_mut().for_each(Group::restart_all);
         backup
     }
 
@@ -162,9 +163,20 @@ impl Cluster {
         let group = &mut self.groups[number];
         group.servers.clear();
         (0..2).for_each(|id| remove(group.folder(id)));
-        group.restart_all(&[]);
-        wait_for_advice(&["--servers", &group.addresses()], "--accept-loss");
-        group.restart_all(&["--accept-loss"]);
+        group.restart_all();
+        wait_for_advice(&["--servers", &group.addresses()], "kvctl restore");
+        group.restore();
+        // The groups of Lab 4 must learn their controller's new id.
+        self.groups.iter_mut().skip(1).filter(|_| number == 0).for_each(Group::restart_all);
+    }
+
+    /// Starts a cluster on the restored directories of a backup.
+    fn restore(lab: Lab, host: &str, backup: TempDir, value: String) -> Cluster {
+        for number in 0..if lab == Lab::Three { 1 } else { 3 } {
+            let folders = [0, 1, 2].map(|id| format!("{}/{number}-{id}", backup.path().display()));
+            assert!(restore_in_place(&folders).contains("has every write"));
+        }
+        Cluster { value, ..Cluster::start_on(lab, host, &[], backup) }
     }
 }
 
@@ -187,7 +199,7 @@ fn every_kind_of_server_recovers_from_every_failure_of_a_disk() {
     for mut cluster in LABS.into_iter().map(Cluster::new) {
         let backup = cluster.back_up();
         for number in cluster.group_of_each_kind() {
-            cluster.groups[number].restart_all(&[]);
+            cluster.groups[number].restart_all();
             cluster.check();
             cluster.damage_server(number, &[], cut_end_of_log);
             cluster.damage_server(number, &[], remove);
@@ -208,7 +220,7 @@ fn a_group_continues_after_a_start_without_its_volumes() {
         let group = &mut cluster.groups[number];
         group.servers.clear();
         (0..3).for_each(|id| fs::rename(group.folder(id), volume(id)).expect("it exists"));
-        group.restart_all(&[]);
+        group.restart_all();
         match cluster.lab {
             Lab::Three => {
                 cluster.assert_fails(&["--timeout=2", "get", &key_in(0)], "original data");
@@ -217,8 +229,11 @@ fn a_group_continues_after_a_start_without_its_volumes() {
         }
         let group = &mut cluster.groups[number];
         group.servers.clear();
-        (0..3).for_each(|id| copy_directory(&volume(id), group.folder(id)));
-        group.restart_all(&[]);
+        for id in 0..3 {
+            remove(group.folder(id));
+            fs::rename(volume(id), group.folder(id)).expect("it exists");
+        }
+        group.restart_all();
         cluster.check();
     }
 }
@@ -243,7 +258,7 @@ fn a_server_moves_to_another_address_while_the_old_machine_still_runs() {
             if number == 0 {
                 for group in &mut cluster.groups[1..] {
                     group.arguments.last_mut().expect("--controller").clone_from(&addresses);
-                    group.restart_all(&[]);
+                    group.restart_all();
                 }
             } else {
                 cluster.run(&["readdress", "1", &addresses]);
@@ -268,7 +283,7 @@ fn a_backup_is_restored_at_the_same_addresses() {
         let (backup, value) = (original.back_up(), original.value.clone());
         original.check();
         drop(original);
-        Cluster { value, ..Cluster::start_on(lab, &host, &[], backup) }.check();
+        Cluster::restore(lab, &host, backup, value).check();
     }
 }
 
@@ -277,10 +292,7 @@ fn a_backup_at_other_addresses_never_changes_the_original() {
     for mut original in LABS.into_iter().map(Cluster::new) {
         let (backup, value) = (original.back_up(), original.value.clone());
         original.check();
-        let mut copy = Cluster {
-            value,
-            ..Cluster::start_on(original.lab, &random_loopback_host(), &[], backup)
-        };
+        let mut copy = Cluster::restore(original.lab, &random_loopback_host(), backup, value);
         // In the second round, group 1 of the copy works, and group 2 still has the old addresses.
         for (gid, key) in (1..copy.groups.len()).zip(SHARDS.map(key_in)) {
             let client =
@@ -343,6 +355,58 @@ fn a_group_that_has_forgotten_a_move_deletes_its_copy_of_the_shard() {
     cluster.run(&["move", "9", "1"]);
     cluster.check();
     cluster.run(&["move", "0", "1"]);
+    cluster.check();
+}
+
+#[test]
+fn a_controller_that_is_older_than_its_groups_makes_no_change() {
+    let mut cluster = Cluster::new(Lab::Four);
+    let backup = cluster.back_up();
+    cluster.check();
+    cluster.run(&["move", "0", "2"]);
+    cluster.check();
+    let later = cluster.back_up();
+    let restore_controller = |cluster: &mut Cluster, from: &TempDir| {
+        cluster.groups.iter_mut().for_each(|group| group.servers.clear());
+        for id in 0..3 {
+            copy_directory(&from.path().join(format!("0-{id}")), cluster.groups[0].folder(id));
+        }
+        cluster.groups[0].restore();
+        cluster.groups[1..].iter_mut().for_each(Group::restart_all);
+    };
+    restore_controller(&mut cluster, &backup);
+    let problem = "that the controller lacks";
+    cluster.wait_for_advice(problem);
+    let addresses = cluster.groups[2].addresses();
+    for change in [&["move", "1", "2"][..], &["leave", "1"], &["join", "2", &addresses]] {
+        cluster.assert_fails(change, problem);
+    }
+    // A clerk can still give the missing number to another configuration.
+    reconfigure_directly(&cluster.groups[0].addresses(), async |clerk| {
+        clerk.move_shard(9, 1).await
+    });
+    cluster.assert_fails(&["status"], problem);
+    restore_controller(&mut cluster, &later);
+    cluster.check();
+}
+
+#[test]
+fn the_controller_refuses_a_group_as_it_was_before_its_restore() {
+    let mut cluster = Cluster::new(Lab::Four);
+    let old = tempfile::tempdir().expect("a folder");
+    let group = &mut cluster.groups[1];
+    group.servers.clear();
+    (0..3).for_each(|id| copy_directory(group.folder(id), &old.path().join(id.to_string())));
+    group.restore();
+    group.servers[0].wait_for_log("the controller has accepted");
+    group.servers.clear();
+    for id in 0..3 {
+        copy_directory(&old.path().join(id.to_string()), group.folder(id));
+        mark_as_original(group.folder(id));
+    }
+    group.restart_all();
+    cluster.wait_for_advice("start the servers on the result of `kvctl restore");
+    cluster.groups[1].restore();
     cluster.check();
 }
 

@@ -8,8 +8,8 @@ use labrpc::{End, tcp::Party};
 use server_process::registration::RegistryServiceClient;
 
 use crate::harness::{
-    Group, Server, command_for_program, copy_directory, init, kvctl_output, random_loopback_host,
-    wait_for_advice, wait_until, wait_until_healthy,
+    Group, Server, command_for_program, copy_directory, init, kvctl_output, mark_as_original,
+    random_loopback_host, restore_in_place, wait_for_advice, wait_until, wait_until_healthy,
 };
 
 /// The first release, which did not support INCR.
@@ -17,7 +17,7 @@ const FIRST_RELEASE: &str = "d9b76f1";
 /// The release whose cluster of Lab 4 was killed during a chunked transfer.
 const RELEASE_WITH_TRANSFER: &str = "4f94beab";
 /// The releases that have archives of Labs 3 and 4, each with the data format that it writes.
-const RELEASES: [(&str, u8); 7] = [
+const RELEASES: [(&str, u8); 8] = [
     (FIRST_RELEASE, 1),
     ("c895a2b", 1),
     ("1494174", 2),
@@ -25,6 +25,7 @@ const RELEASES: [(&str, u8); 7] = [
     ("c17eba5b", 4),
     (RELEASE_WITH_TRANSFER, 4),
     ("8f9fa17e", 4),
+    ("6c22908e", 5),
 ];
 
 #[test]
@@ -44,6 +45,12 @@ fn unpack_archive(
     let servers = folder.path().join(name).to_string_lossy().into_owned();
     (folder, move |group| [0, 1, 2].map(|id| format!("{servers}/{group}-{id}")))
 }
+
+/// The ways in which an operator gets from a group's old directories to a running group.
+const PREPARATIONS: [fn(&[String; 3]); 2] = [
+    |folders| folders.iter().for_each(|folder| mark_as_original(Path::new(folder))),
+    |folders| assert!(restore_in_place(folders).contains("has every write")),
+];
 
 fn new_runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime")
@@ -81,8 +88,11 @@ fn assert_all_keys_readable(release: &str, make_clerk: impl FnOnce(&Party) -> An
 /// Reads every key from the data directories of servers that were shut down cleanly.
 #[test]
 fn data_of_lab_3_opens_without_loss() {
-    for (release, _) in RELEASES {
+    for ((release, _), prepare) in
+        RELEASES.into_iter().flat_map(|it| PREPARATIONS.map(|way| (it, way)))
+    {
         let (_folder, folders) = unpack_archive(release, "lab-3");
+        prepare(&folders("kv"));
         let group =
             Group::start_on_folders("kvserver", &random_loopback_host(), 7000, &[], folders("kv"));
         assert_all_keys_readable(release, |party| {
@@ -97,7 +107,8 @@ fn data_of_lab_3_opens_without_loss() {
 #[test]
 fn data_of_lab_4_opens_without_loss() {
     for (release, _) in RELEASES.into_iter().filter(|(it, _)| *it != RELEASE_WITH_TRANSFER) {
-        let config = check_lab_4_archive(release);
+        let [config, restored] = PREPARATIONS.map(|prepare| check_lab_4_archive(release, prepare));
+        assert_eq!(config.lines().next(), restored.lines().next(), "{release}");
         if [FIRST_RELEASE, "1494174"].contains(&release) {
             assert!(config.starts_with("configuration 7\n"), "{release}: {config}");
         }
@@ -177,8 +188,9 @@ fn assert_lab_4_is_whole(release: &str, controller: &str) {
 }
 
 /// Checks every key of a release's Lab 4 archive, and returns the newest configuration.
-fn check_lab_4_archive(release: &str) -> String {
+fn check_lab_4_archive(release: &str, prepare: fn(&[String; 3])) -> String {
     let (_folder, folders) = unpack_archive(release, "lab-4");
+    ["controller", "group-1", "group-2"].into_iter().for_each(|group| prepare(&folders(group)));
     let groups = start_lab_4(folders);
     assert_lab_4_is_whole(release, &groups[0].addresses());
     kvctl_output(&["--controller", &groups[0].addresses(), "query"])
@@ -192,22 +204,21 @@ fn a_failed_upgrade_does_not_lock_a_group_out_of_its_data() {
     let [controller, mut group, _second] =
         start_lab_4(|name| folders(if name == "group-1" { "empty" } else { name }));
     let target = ["--controller", &controller.addresses()];
-    let mut start_on_old_data = |flags: &[&str], is_accepted| {
+    let start_on_old_data = |group: &mut Group| {
         group.servers.clear();
         for (id, old) in folders("group-1").iter().enumerate() {
             copy_directory(Path::new(old), group.folder(id));
         }
-        group.restart_all(flags);
-        if is_accepted {
-            group.servers[0].wait_for_log("the controller has accepted");
-        }
+        group.restart_all();
     };
     wait_for_advice(&target, "Start its servers on those directories");
-    start_on_old_data(&[], true);
+    start_on_old_data(&mut group);
+    group.servers[0].wait_for_log("the controller has accepted");
     assert_lab_4_is_whole("1494174", target[1]);
-    start_on_old_data(&[], false);
-    wait_for_advice(&target, "once with --accept-loss");
-    start_on_old_data(&["--accept-loss"], true);
+    start_on_old_data(&mut group);
+    wait_for_advice(&target, "the result of `kvctl restore");
+    group.restore();
+    group.servers[0].wait_for_log("the controller has accepted");
     assert_lab_4_is_whole("1494174", target[1]);
 }
 

@@ -6,7 +6,7 @@
 //! renamed one of those, users lose their data too. The tags also contain paths such as
 //! `programs::released_service::Take`, so this module and its types must keep their names.
 
-use std::{collections::BTreeMap, num::NonZeroU64, panic::AssertUnwindSafe, path::Path};
+use std::{collections::BTreeMap, fs, num::NonZeroU64, panic::AssertUnwindSafe, path::Path};
 
 use futures::{FutureExt, future::join_all};
 use kvraft::{Clerk, StateMachine, session::Request};
@@ -16,9 +16,10 @@ use labrpc::{Latency, Network, tcp::Party};
 use raft_disk::Storage;
 use raft_durable::ServerConfig;
 use serde::{Deserialize, Serialize};
+use tempfile::TempDir;
 use tokio::time::timeout;
 
-use crate::harness::{WAIT_MAX, random_loopback_host};
+use crate::harness::{WAIT_MAX, mark_as_original, random_loopback_host};
 
 #[derive(Default)]
 struct TicketDispenser {
@@ -111,6 +112,13 @@ impl StateMachine for Ledger {
 
 impl DurableMachine for Ledger {}
 
+/// Returns a folder with the original directories of the ledger.
+fn unpack_ledger() -> TempDir {
+    let folder = stored_data::unpack("8f9fa17e-ledger");
+    (0..3).for_each(|me| mark_as_original(&folder.path().join(format!("ledger/{me}"))));
+    folder
+}
+
 /// Opens the three directories of the ledger without any option, and checks their contents.
 async fn assert_ledger_opens<S>(folder: &Path)
 where
@@ -140,9 +148,22 @@ where
 /// The second start compares the types with the record that the first start has made.
 #[tokio::test]
 async fn a_group_whose_command_had_no_layout_opens_whole() {
-    let folder = stored_data::unpack("8f9fa17e-ledger");
+    let folder = unpack_ledger();
     assert_ledger_opens::<Ledger>(folder.path()).await;
     assert_ledger_opens::<Ledger>(folder.path()).await;
+}
+
+#[tokio::test]
+async fn a_restored_service_keeps_its_data_and_the_record_of_its_types() {
+    let (old, new) = (unpack_ledger(), tempfile::tempdir().expect("a folder"));
+    assert_ledger_opens::<Ledger>(old.path()).await;
+    let inputs = [0, 1, 2].map(|me| old.path().join(format!("ledger/{me}")));
+    let report = raft_durable::restore(&new.path().join("ledger"), &inputs, |_| "ledger".into());
+    let report = report.expect("they are the directories of one group");
+    assert!(!report.is_complete(), "with one owner, they could be three copies of one directory");
+    let layout = |directory: &Path| fs::read(directory.join("command-layout")).expect("it exists");
+    assert_eq!(layout(&new.path().join("ledger/2")), layout(&report.source));
+    assert_ledger_opens::<Ledger>(new.path()).await;
 }
 
 /// The [`Ledger`] with other names for all its types. It uses the stored tags if `HAS_TAGS` is true.
@@ -190,7 +211,7 @@ impl From<Box<Receipt>> for Receipt {
 
 #[tokio::test]
 async fn a_renamed_service_opens_with_the_lines_that_its_refusal_prints() {
-    let folder = stored_data::unpack("8f9fa17e-ledger");
+    let folder = unpack_ledger();
     let start =
         AssertUnwindSafe(assert_ledger_opens::<Renamed<false>>(folder.path())).catch_unwind();
     let refusal = *start.await.expect_err("it is refused").downcast::<String>().expect("a message");
@@ -204,7 +225,7 @@ async fn a_renamed_service_opens_with_the_lines_that_its_refusal_prints() {
         assert!(refusal.contains(&line), "{refusal}");
     }
     // A refused server releases its directory in the background, so use another copy.
-    let folder = stored_data::unpack("8f9fa17e-ledger");
+    let folder = unpack_ledger();
     assert_ledger_opens::<Renamed<true>>(folder.path()).await;
     assert_ledger_opens::<Ledger>(folder.path()).await;
 }

@@ -64,9 +64,9 @@ fn a_server_that_has_lost_its_data_does_not_vote() {
 }
 
 /// Two of three servers lose their disks. The group continues from the remaining copy only after
-/// the operator has passed `--accept-loss`.
+/// the operator has restored it.
 #[test]
-fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
+fn the_remaining_copy_is_used_once_the_operator_restores_the_group() {
     let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     kvctl_output(&["--servers", &addresses, "put", "key", "value"]);
@@ -78,22 +78,15 @@ fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
     }
     wiped.into_iter().for_each(|server| group.restart(server));
     wiped.into_iter().for_each(|server| {
-        group.servers[server].wait_for_log("restart all servers of the group with --accept-loss");
+        group.servers[server].wait_for_log("run `kvctl restore OUT DIR…`");
     });
     let status = kvctl(&["--servers", &addresses, "status"]);
     let message = String::from_utf8_lossy(&status.stderr);
-    assert!(
-        !status.status.success() && message.contains("most servers of its group have lost data"),
-        "{message}"
-    );
+    assert!(!status.status.success() && message.contains("kvctl restore"), "{message}");
     assert!(!kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]).status.success());
-    group.arguments.push("--accept-loss".into());
-    (0..3).for_each(|server| group.servers[server].kill());
-    (0..3).for_each(|server| group.restart(server));
+    assert!(group.restore().contains("may lack acknowledged writes"));
     assert_eq!(kvctl_output(&["--servers", &addresses, "get", "key"]), "value");
-    wiped
-        .into_iter()
-        .for_each(|server| group.servers[server].wait_for_log("has all its data again"));
+    group.wait_until_healthy();
 }
 
 /// Server 0 loses a write that only it and server 1 have, because `damage` changes its directory.
@@ -216,10 +209,10 @@ fn a_majority_on_copies_stops_until_the_originals_are_back() {
         let swap_volumes = |group: &mut Group| {
             group.servers.clear();
             (0..2).for_each(|id| swap_volume(group, id, &volumes[id]));
-            group.restart_all(&[]);
+            group.restart_all();
         };
         swap_volumes(group);
-        wait_for_advice(&["--servers", &group.addresses()], "--accept-loss");
+        wait_for_advice(&["--servers", &group.addresses()], "kvctl restore");
         swap_volumes(group);
         assert_eq!(run(&["get", "key"]), "acknowledged");
         group.wait_until_healthy();

@@ -34,9 +34,9 @@ pub(crate) fn start_cluster(request: &MakeInvocation) -> Result {
 /// Implements `make torture`: injects faults into real servers, and checks the clients' history.
 pub(crate) fn torture(request: &MakeInvocation) -> Result {
     let names: &[&str] = if request.variable_text("LAB") == "4" {
-        &["torture", "ctrlerd", "shardserver"]
+        &["torture", "kvctl", "ctrlerd", "shardserver"]
     } else {
-        &["torture", "kvserver"]
+        &["torture", "kvctl", "kvserver"]
     };
     let build = build_for_users(request)?;
     let programs = build.build_programs_with_flags(names, &[])?;

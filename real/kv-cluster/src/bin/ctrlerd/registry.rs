@@ -3,7 +3,8 @@
 //!
 //! A group whose data directories are all empty cannot tell that it has existed before. It would
 //! replay the configurations and serve its shards as if they were empty. The controller detects
-//! such a group, because the group registers with a new ID.
+//! such a group, because the group registers with a new ID. A restored group has a new ID too, but
+//! also names its former ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +20,8 @@ use crate::stored::{Command, GroupRecords};
 const GROUP_IDS_TAG: Tag = Tag::new("shardctrler group ids");
 /// The type tag of the [`GroupRecords`] in a snapshot, where they follow the group IDs.
 const RECORDS_TAG: Tag = Tag::new("shardctrler group records");
+/// The type tag of the former IDs in a snapshot, where they follow the records.
+const FORMER_IDS_TAG: Tag = Tag::new("shardctrler former group ids");
 
 /// The state machine of `ctrlerd`: the controller of Lab 4A, and the random ID that each group has
 /// registered.
@@ -27,6 +30,8 @@ pub(crate) struct ControllerWithGroupIds {
     controller: ShardCtrler,
     ids: BTreeMap<Gid, u64>,
     records: GroupRecords,
+    /// The IDs that each group had before it was restored. They are never accepted again.
+    former_ids: BTreeMap<Gid, BTreeSet<u64>>,
 }
 
 impl ControllerWithGroupIds {
@@ -45,27 +50,54 @@ impl ControllerWithGroupIds {
         self.controller.configs().iter().any(|config| config.groups.contains_key(&gid))
     }
 
-    /// Returns whether a group's data comes from another controller, or from directories that this
-    /// one has lost. This is not part of [`Command::Admit`], because old logs must keep their effect.
-    pub(crate) fn is_data_unknown(&self, application: Application) -> bool {
-        let Application { gid, id, has_data, accepts_loss } = application;
-        let is_known = match self.ids.get(&gid) {
-            // `admit` judges a group that has joined under another ID.
-            Some(known) => *known == id || self.has_joined(gid),
-            None => self.has_joined(gid) && !self.records.joined_new.contains(&gid),
-        };
-        has_data && !accepts_loss && !is_known
+    /// Returns whether the group may serve, because it has no data that this controller does not
+    /// know, and lacks none unless the operator has restored it.
+    fn may_serve(
+        &self,
+        &Application { gid, id, has_data, ref restored_from }: &Application,
+    ) -> bool {
+        let known = self.ids.get(&gid);
+        let is_former = |id| self.former_ids.get(&gid).is_some_and(|ids| ids.contains(id));
+        if known == Some(&id) || is_former(&id) {
+            return known == Some(&id);
+        }
+        // Such a group may have data from before its ID was recorded, and copies of that data.
+        let joined_without_id = self.has_joined(gid) && !self.records.joined_new.contains(&gid);
+        match restored_from {
+            Some(ids) if ids.iter().any(|id| known == Some(id) || is_former(id)) => true,
+            _ if has_data => joined_without_id && (known.is_none() || restored_from.is_some()),
+            _ => !self.has_joined(gid) || known.is_none() && !joined_without_id,
+        }
     }
 
-    /// Records a group's ID, unless the group may lack data that it has had.
-    fn admit(&mut self, application: Application) -> Result<Config, Refusal> {
-        let Application { gid, id, has_data, accepts_loss } = application;
+    /// Records a group's ID if the group may serve. All earlier IDs of a restored group are retired.
+    fn handle_application(&mut self, application: Application) -> Result<Config, Refusal> {
+        let (gid, id) = (application.gid, application.id);
+        let (may_serve, replaced) = (self.may_serve(&application), self.ids.get(&gid).copied());
+        if may_serve && let Some(earlier) = application.restored_from {
+            let retired = earlier.into_iter().chain(replaced).filter(|earlier| *earlier != id);
+            self.former_ids.entry(gid).or_default().extend(retired);
+        }
+        self.record_decision(gid, id, may_serve)
+    }
+
+    /// Applies [`Command::Admit`] as the release that has logged it did.
+    fn admit(
+        &mut self,
+        gid: Gid,
+        id: u64,
+        has_data: bool,
+        accepts_loss: bool,
+    ) -> Result<Config, Refusal> {
         let is_same_group = match self.ids.get(&gid) {
-            // A group draws another ID if it is put back on copies of data format 1 or 2.
             Some(known) => *known == id || has_data && accepts_loss,
             None => has_data || self.records.joined_new.contains(&gid),
         };
-        if self.has_joined(gid) && !is_same_group {
+        self.record_decision(gid, id, is_same_group || !self.has_joined(gid))
+    }
+
+    fn record_decision(&mut self, gid: Gid, id: u64, may_serve: bool) -> Result<Config, Refusal> {
+        if !may_serve {
             self.records.refused.insert(gid);
             return Err(Refusal::Present(gid));
         }
@@ -160,8 +192,11 @@ impl StateMachine for ControllerWithGroupIds {
             Command::Query { num } => lab.apply(LabCommand::Query { num }),
             Command::Register { gid, id } => self.register(gid, id),
             Command::JoinNew { servers } => self.join_new(servers),
-            Command::Admit(application) => self.admit(application),
+            Command::Admit { gid, id, has_data, accepts_loss } => {
+                self.admit(gid, id, has_data, accepts_loss)
+            }
             Command::Readdress { gid, addresses } => self.readdress(gid, addresses),
+            Command::Apply(application) => self.handle_application(application),
         }?;
         for address in config.groups.values_mut().flatten() {
             *address = self.records.addresses.current(address).into();
@@ -173,6 +208,7 @@ impl StateMachine for ControllerWithGroupIds {
         self.controller.snapshot(out);
         GROUP_IDS_TAG.encode_into(&self.ids, out).expect("numbers can be encoded");
         RECORDS_TAG.encode_into(&self.records, out).expect("the records can be encoded");
+        FORMER_IDS_TAG.encode_into(&self.former_ids, out).expect("numbers can be encoded");
     }
 
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
@@ -182,6 +218,9 @@ impl StateMachine for ControllerWithGroupIds {
         // Snapshots of data format 3 end here.
         self.records =
             if from.is_empty() { GroupRecords::default() } else { from.get_tagged(RECORDS_TAG)? };
+        // Snapshots of data formats 4 and 5 end here.
+        self.former_ids =
+            if from.is_empty() { BTreeMap::new() } else { from.get_tagged(FORMER_IDS_TAG)? };
         Ok(())
     }
 
@@ -207,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_without_data_is_admitted_only_if_it_cannot_have_had_any() {
+    fn the_applications_in_old_logs_keep_their_effect() {
         let mut registry = ControllerWithGroupIds::default();
         registry.apply(Command::Join { servers: group(1, "a:1") }).expect("a new group");
         registry.join_new(group(2, "b:1")).expect("a new group");
@@ -219,25 +258,48 @@ mod tests {
             (2, 20, false, false, true),
             (2, 21, false, true, false),
         ] {
-            let application = Application { gid, id, has_data, accepts_loss };
-            assert_eq!(registry.admit(application).is_ok(), expected, "{application:?}");
+            let command = Command::Admit { gid, id, has_data, accepts_loss };
+            assert_eq!(registry.apply(command.clone()).is_ok(), expected, "{command:?}");
         }
         assert_eq!(registry.records.refused, [2].into());
     }
 
+    /// Group 1 has joined before groups had IDs, group 2 later, and the others never.
     #[test]
-    fn a_group_has_data_only_after_it_has_applied_or_from_before_groups_had_ids() {
+    fn a_group_is_accepted_with_its_own_data_or_once_after_a_restore() {
         let mut registry = ControllerWithGroupIds::default();
         registry.apply(Command::Join { servers: group(1, "a:1") }).expect("a new group");
         registry.join_new(group(2, "b:1")).expect("a new group");
-        registry.register(3, 30).expect("it has not joined");
-        for (gid, id, is_unknown) in
-            [(1, 10, false), (2, 20, true), (3, 30, false), (3, 31, true), (4, 40, true)]
-        {
-            let application = Application { gid, id, has_data: true, accepts_loss: false };
-            assert_eq!(registry.is_data_unknown(application), is_unknown, "{application:?}");
-            assert!(!registry.is_data_unknown(Application { has_data: false, ..application }));
+        let restored = |ids: &[u64]| Some(ids.iter().copied().collect());
+        for (gid, id, has_data, restored_from, expected) in [
+            (1, 10, false, None, false),
+            (1, 11, true, None, true),
+            (1, 12, true, None, false),
+            (1, 13, true, restored(&[12]), true),
+            (1, 11, true, None, false),
+            (2, 20, true, None, false),
+            (2, 20, false, None, true),
+            (2, 21, false, None, false),
+            (2, 22, true, restored(&[99]), false),
+            (2, 22, true, restored(&[20]), true),
+            (2, 20, true, None, false),
+            // The same backup is restored again, and then once more before the controller sees it.
+            (2, 24, true, restored(&[20, 23]), true),
+            (2, 22, true, restored(&[20]), false),
+            (2, 23, true, restored(&[20]), false),
+            (2, 24, true, restored(&[20, 23]), true),
+            (3, 30, false, None, true),
+            (3, 31, false, None, true),
+            (3, 30, true, None, false),
+            (4, 40, true, restored(&[]), false),
+        ] {
+            let command = Command::Apply(Application { gid, id, has_data, restored_from });
+            assert_eq!(registry.apply(command.clone()).is_ok(), expected, "{command:?}");
         }
+        let (mut snapshot, mut restored) = (Vec::new(), ControllerWithGroupIds::default());
+        registry.snapshot(&mut snapshot);
+        restored.restore(&mut Decoder::new(&snapshot)).expect("its own snapshot");
+        assert_eq!(restored, registry);
     }
 
     #[test]

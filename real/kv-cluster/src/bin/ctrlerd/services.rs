@@ -10,7 +10,7 @@ use kvraft::{
 use kvraft_durable::DurableServer;
 use labrpc::{End, Service};
 use server_process::registration::{Application, ControllerView, RegistryService};
-use shardctrler::{Gid, NEWEST};
+use shardctrler::Gid;
 use tarpc::{context::Context, server::Serve};
 
 use crate::{registry::ControllerWithGroupIds, stored::Command};
@@ -53,12 +53,7 @@ impl Handler {
 
 impl RegistryService for Handler {
     async fn admit(self, _: Context, application: Application) -> Option<bool> {
-        // This server's state is up to date once it has answered a query.
-        self.submit(Command::Query { num: NEWEST }).await?;
-        if self.server.rsm().inspect(|state| state.machine().is_data_unknown(application)) {
-            return Some(false);
-        }
-        self.submit(Command::Admit(application)).await
+        self.submit(Command::Apply(application)).await
     }
 
     async fn readdress(

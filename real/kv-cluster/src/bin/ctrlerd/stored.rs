@@ -25,7 +25,7 @@ pub(crate) enum Command {
     Query {
         num: ConfigNum,
     },
-    /// Only stored logs contain this command. New ones have `Admit`.
+    /// Only stored logs contain this command. New ones have `Apply`.
     Register {
         gid: Gid,
         id: u64,
@@ -35,11 +35,18 @@ pub(crate) enum Command {
     JoinNew {
         servers: BTreeMap<Gid, Vec<String>>,
     },
-    Admit(Application),
+    /// Only stored logs contain this command. New ones have `Apply`.
+    Admit {
+        gid: Gid,
+        id: u64,
+        has_data: bool,
+        accepts_loss: bool,
+    },
     Readdress {
         gid: Gid,
         addresses: Vec<String>,
     },
+    Apply(Application),
 }
 
 /// What the controller records about the groups besides their IDs.

@@ -67,7 +67,10 @@ pub(crate) async fn advice(router: &Router, gid: Gid, addresses: &[String]) -> S
     router.refresh().await;
     let command = format!("run `kvctl readdress {gid} HOST:PORT,…`");
     match describe_foreign_server(router, addresses).await {
-        Some(problem) => format!("{problem}. If this cluster is a restored copy, {command}"),
+        Some(problem) => format!(
+            "{problem}. If the controller has been restored, restart that server. If this cluster \
+             is a restored copy, {command}"
+        ),
         None if router.is_refused(gid) => Registration::describe_refusal(gid),
         None => format!("if a server of group {gid} has a new address, {command}"),
     }

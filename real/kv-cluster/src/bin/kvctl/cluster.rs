@@ -28,7 +28,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::ConnectionArgs;
+use crate::{ConnectionArgs, restore};
 
 const SERVERS_PER_GROUP: u16 = 3;
 /// The default folder for the data. It is outside `target`, which `cargo clean` deletes.
@@ -144,7 +144,11 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
         move_data_out_of_target()?;
     }
     let groups: &[Group] = if arguments.lab == 3 { &LAB_3_GROUPS } else { &LAB_4_GROUPS };
-    let marker = mark_if_new(&arguments.data.join(format!("lab-{}", arguments.lab)))?;
+    let folder = arguments.data.join(format!("lab-{}", arguments.lab));
+    let marker = mark_if_new(&folder)?;
+    for group in groups {
+        restore::restore_in_place(&folder, group.name, SERVERS_PER_GROUP)?;
+    }
     let mut terminate = signal(SignalKind::terminate())?;
     let shutdown = CancellationToken::new();
     let mut tasks = JoinSet::new();

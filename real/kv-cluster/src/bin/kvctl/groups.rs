@@ -10,7 +10,7 @@ use raft_durable::GroupReport;
 use server_process::{Usage, registration::Application};
 use shardctrler::{Clerk, Config, Gid, NEWEST};
 
-use crate::{ConnectionArgs, addresses, history::ConfigCache, probe, recover, waiting};
+use crate::{ConnectionArgs, addresses, history::ConfigCache, probe, recover, rollback, waiting};
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
@@ -59,6 +59,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
             addresses::check_group(connection, gid, &addresses).await?;
             addresses::check_not_former(&connection.router()?, &addresses).await?;
             let newest = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
+            check_no_rollback(connection, newest.groups.iter().chain([(&gid, &addresses)])).await?;
             connection.with_timeout(check_not_reused(connection, &newest, gid, &addresses)).await?;
             connection
                 .with_timeout(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) })
@@ -70,6 +71,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
         Command::Move { shard, gid } => {
             let config = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
             check_destinations(connection, &config, |destination| destination == gid).await?;
+            check_no_rollback(connection, &config.groups).await?;
             connection.with_timeout(async { Ok(clerk.move_shard(shard, gid).await?) }).await?
         }
         Command::Readdress { gid, addresses } => {
@@ -84,6 +86,17 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
         }
     };
     connection.print_result(&config, || describe(&config))
+}
+
+/// Checks that the controller has every configuration that `groups` have applied.
+async fn check_no_rollback<'a>(
+    connection: &ConnectionArgs,
+    groups: impl IntoIterator<Item = (&'a Gid, &'a Vec<String>)>,
+) -> anyhow::Result<()> {
+    match rollback::describe_rollback(connection, groups).await? {
+        Some(problem) => anyhow::bail!("{problem}. Nothing was changed"),
+        None => Ok(()),
+    }
 }
 
 /// Checks that a group which joins again still has its directories. Its servers would otherwise be
@@ -103,18 +116,17 @@ async fn check_not_reused(
     }
     let party = connection.client_identity()?;
     let servers: Vec<_> = addresses.iter().map(|address| party.end(address)).collect();
-    let id = loop {
+    let (id, restored_from) = loop {
         let reports: FuturesUnordered<_> = servers.iter().map(GroupReport::ask).collect();
-        if let Some(id) =
-            reports.filter_map(|report| ready(report.and_then(|it| it.id))).next().await
-        {
-            break id;
+        let identify = |report: GroupReport| Some((report.id?, report.restored_from));
+        if let Some(found) = reports.filter_map(|it| ready(it.and_then(identify))).next().await {
+            break found;
         }
         tokio::time::sleep(ROUND_PAUSE).await;
     };
-    let application = Application { gid, id, has_data: false, accepts_loss: false };
+    let application = Application { gid, id, has_data: false, restored_from };
     anyhow::ensure!(
-        Registration::apply(&controller, application).await,
+        Registration::apply(&controller, &application).await,
         Usage(format!(
             "group {gid} has joined before, with other data directories. Start its servers on \
              those, or give the new group another number. Nothing was changed"
@@ -166,6 +178,7 @@ async fn remove_groups(
     let party = connection.client_identity()?;
     let mut config = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
     check_destinations(connection, &config, |destination| !gids.contains(&destination)).await?;
+    check_no_rollback(connection, &config.groups).await?;
     let mut history = ConfigCache::new(Clerk::new(&connection.controller_endpoints()?));
     let (mut gone, mut silent) = (Vec::new(), Vec::new());
     for &gid in gids {

@@ -46,7 +46,8 @@ pub(crate) async fn describe_group_problem(
         let part = if is_lab_3 { FoundedPart::Group } else { FoundedPart::Controller };
         return Ok(Some(part.describe_unfounded()));
     }
-    let known = || addresses.iter().zip(&reports).filter_map(|(at, it)| Some((at, (*it)?.id?)));
+    let known =
+        || addresses.iter().zip(&reports).filter_map(|(at, it)| Some((at, it.as_ref()?.id?)));
     let ids: BTreeSet<u64> = known().map(|(_, id)| id).collect();
     Ok((ids.len() > 1).then(|| {
         let lines: String =

@@ -10,6 +10,8 @@ mod init;
 mod preflight;
 mod probe;
 mod recover;
+mod restore;
+mod rollback;
 mod status;
 mod waiting;
 
@@ -78,6 +80,9 @@ enum Command {
         #[arg(long)]
         watch: bool,
     },
+    /// Write the directories of a new group from those of a stopped one, or from a backup; the
+    /// inputs are not changed
+    Restore(restore::Arguments),
     /// Create a certificate authority, and for each host a folder of certificates to pass to --tls
     Certs(certs::Arguments),
     /// Start a whole cluster on this machine, in the foreground
@@ -94,6 +99,7 @@ async fn run(Arguments { connection, command }: Arguments) -> anyhow::Result<()>
         Command::Data(command) => connection.with_timeout(data::run(&connection, command)).await,
         Command::Groups(command) => groups::run(&connection, command).await,
         Command::Status { watch } => status::run(&connection, watch).await,
+        Command::Restore(arguments) => restore::run(&connection, &arguments),
         Command::Certs(arguments) => certs::run(&arguments),
         Command::Cluster(arguments) => {
             cluster::run(arguments, connection.without_environment()).await

@@ -16,7 +16,7 @@ use tarpc::context;
 use crate::{
     ConnectionArgs, addresses,
     history::ConfigCache,
-    init, probe,
+    init, probe, rollback,
     waiting::{self, UnservedShard},
 };
 
@@ -106,7 +106,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
 }
 
 /// Returns the status of all servers, group by group, the shards that are not being served, and
-/// advice for each group with a server that does not answer.
+/// the problems of whole groups.
 async fn collect_status(
     connection: &ConnectionArgs,
     directory: &Directory,
@@ -120,7 +120,7 @@ async fn collect_status(
     }
     let mut lines = query_group_status(directory, &connection.controller).await;
     let mut roles = lines.iter().map(|line| line.status.as_ref().map(|server| &*server.role));
-    if roles.all(|role| role == Some("waiting")) {
+    if roles.all(|role| matches!(role, Some("waiting" | "lost"))) {
         return Ok((lines, Vec::new(), Vec::new()));
     }
     let mut clerk = Clerk::new(&connection.controller_endpoints()?);
@@ -142,6 +142,10 @@ async fn collect_status(
         owners.extend(group.iter().map(|_| gid));
         lines.extend(group);
     }
+    let groups = newest.groups.iter().filter(|(gid, _)| leading.contains(gid));
+    // A controller that has stopped answering must not end `--watch`.
+    let rollback = rollback::describe_rollback(connection, groups).await;
+    advice.extend(rollback.unwrap_or_else(|error| Some(error.to_string())));
     let mut history = ConfigCache::new(clerk);
     let waiting = waiting::find_unserved_shards(&mut history, directory, &newest, &leading);
     let waiting = tokio::time::timeout(connection.time_limit(), waiting).await.unwrap_or_default();
@@ -171,8 +175,9 @@ fn data_loss_problem(server: &Status) -> Option<String> {
     let problem = match &*server.role {
         "waiting" | "learner" => "lacks data, and will not vote until it has caught up",
         "lost" => {
-            "cannot elect a leader, because most servers of its group have lost data. To continue \
-             without that data, restart all servers of the group with --accept-loss"
+            "cannot elect a leader, because most servers of its group run on empty directories or \
+             on copies. Start them on their original directories. If those are gone, stop all \
+             servers of the group, and run `kvctl restore OUT DIR…` on their directories"
         }
         _ => return None,
     };

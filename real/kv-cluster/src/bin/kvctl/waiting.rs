@@ -92,7 +92,7 @@ pub(crate) async fn find_unserved_shards(
 }
 
 /// Returns the transfer that holds up `shard` if its data no longer exists. That happens when a
-/// group continues from an old log with `--accept-loss`. `transfers` are those of the current
+/// group is restored from an old log. `transfers` are those of the current
 /// groups.
 pub(crate) async fn find_lost_transfer(
     history: &mut ConfigCache,

@@ -2,7 +2,7 @@
 //! data directory alone that its log was truncated, and it can decode the rejoin record that it has
 //! stored there.
 
-use std::{fs, path::Path};
+use std::{collections::BTreeMap, fs, path::Path};
 
 use bytes::Bytes;
 use labgob::Tag;
@@ -10,6 +10,7 @@ use raft::persister::Change;
 use raft_disk::Storage;
 
 use super::super::{
+    directories::Directories,
     note::Note,
     record::{Membership, Record},
 };
@@ -73,4 +74,19 @@ fn the_membership_record_is_read_from_data_format_4() {
     let stored = Tag::new("raft::Record 4").encode(&(3_u32, Some(7_u64), 5_u64, 9_u64));
     let record = Record { directory: 9, ..Record::new(Membership::Member, 5).with_group_id(7) };
     assert_eq!(Note::decode(&stored.expect("numbers")), Ok(record.into()));
+}
+
+/// The number after the record is the state of a copy, which today's rule does not need.
+#[test]
+fn the_note_of_data_format_5_is_read_in_every_state_of_a_copy() {
+    let table = BTreeMap::from([(1_u64, BTreeMap::from([(8_u64, false)]))]);
+    let mut directories = Directories::default();
+    directories.insert(1, 8);
+    let record = Record { directory: 9, ..Record::new(Membership::Recovering, 5).with_group_id(7) };
+    let expected = Note { directories, ..record.into() };
+    for state in 0..4_u32 {
+        let stored = (2_u32, Some(7_u64), 5_u64, 9_u64, state, &table);
+        let stored = Tag::new("raft::Note 5").encode(&stored).expect("numbers");
+        assert_eq!(Note::decode(&stored).as_ref(), Ok(&expected));
+    }
 }

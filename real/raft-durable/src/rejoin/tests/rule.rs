@@ -8,9 +8,9 @@ use raft::{
 };
 
 use super::super::{
-    directories::{Directories, REPLACED, is_provisional, provisional_id},
-    note::{CopyState, Note},
-    record::{Identity, Membership, Mismatch, Record},
+    directories::{Directories, is_provisional, provisional_id},
+    note::Note,
+    record::{Identity, Membership, Mismatch, Origin, Record},
     recovery::{Answer, LogEnd, Question, Recovery, Report},
 };
 
@@ -30,6 +30,7 @@ fn member_answer(term: Term, log_end: LogEnd) -> Answer {
         log_end,
         acknowledged: None,
         found_directory: None,
+        is_replaced: false,
     }
 }
 
@@ -45,7 +46,7 @@ impl ServerUnderTest {
     }
 
     fn start(note: Note) -> ServerUnderTest {
-        let recovery = Recovery::new(0, note, 1, false);
+        let recovery = Recovery::new(0, note, 1);
         ServerUnderTest { core: Core::new(0, 3, Saved::default(), 1, Time::ZERO), recovery }
     }
 
@@ -79,10 +80,10 @@ impl ServerUnderTest {
         }
     }
 
-    /// Returns the directory that this server reports to have found, when server 1 asks.
-    fn found_directory(&mut self, record: Record) -> Option<u64> {
+    /// Returns this server's answer when server 1 asks.
+    fn answer_to(&mut self, record: Record) -> Answer {
         let question = Question { server: 1, record };
-        self.recovery.answer_state_request(&question, &mut self.core).answer.found_directory
+        self.recovery.answer_state_request(&question, &mut self.core).answer
     }
 
     /// Returns a server that has received the same `answers` from its peers `rounds` times.
@@ -229,7 +230,7 @@ fn an_empty_server_founds_no_group_until_that_is_allowed() {
 /// The peer does not call this server, whose empty directory conflicts with no group.
 #[test]
 fn a_server_without_a_group_id_forwards_no_command_to_a_stranger() {
-    let mut recovery = Recovery::new(1, Record::new(Membership::Empty, 3).into(), 1, false);
+    let mut recovery = Recovery::new(1, Record::new(Membership::Empty, 3).into(), 1);
     let mut core = Core::new(1, 3, Saved::default(), 1, Time::ZERO);
     let found = [None, Some(0), Some(provisional_id(2))].map(|found_directory| {
         let answer = Answer { found_directory, ..member_answer(5, (5, 8)) };
@@ -257,25 +258,72 @@ fn recovering_answer(directory: u64) -> Answer {
 }
 
 #[test]
-fn a_majority_of_copies_goes_on_only_if_all_servers_are_copies() {
-    use CopyState::{Incomplete, NoCopy, Unconfirmed, WholeBackup};
-    let copy = |copy| Report { copy, ..recovering_answer(9).into() };
-    let original = || Report::from(member_answer(5, (0, 0)));
-    for (peers, is_lost, recovers) in [
-        ([copy(Unconfirmed), original()], true, false),
-        ([copy(Unconfirmed), copy(NoCopy)], true, false),
-        ([copy(Incomplete), copy(Incomplete)], true, false),
-        // If the server recovered now, its peers could no longer see that all are copies.
-        ([copy(Unconfirmed), copy(Unconfirmed)], false, false),
-        ([copy(WholeBackup), copy(Unconfirmed)], false, true),
-        ([copy(WholeBackup), copy(Incomplete)], false, true),
-        ([copy(WholeBackup), original()], false, true),
+fn a_group_of_copies_waits_and_they_still_count_as_intact() {
+    let copy = Note::from(member_answer(5, (0, 0)).record).marked_as_copy();
+    let mut server = ServerUnderTest::start(copy);
+    let mut report = Report::from(recovering_answer(provisional_id(9)));
+    report.directories.insert(0, 8);
+    (0..10).for_each(|_| server.deliver_reports([0, 1].map(|_| Some(report.clone()))));
+    assert!(server.recovery.majority_has_lost_data() && !server.recovery.may_follow_leader());
+    assert!(server.recovery.saved_note().is_intact());
+    (0..2).for_each(|_| server.deliver_answers([Some(member_answer(5, (5, 8))); 2]));
+    assert!(!server.recovery.saved_note().is_intact(), "the server may now change its log");
+}
+
+/// Returns the answer of a server whose directory comes from the restore with this mark.
+fn restored_answer(membership: Membership, mark: u64) -> Answer {
+    let group = (membership != Membership::Empty).then_some(GROUP_ID);
+    let identity = Identity { group, servers: 3, origin: Some(Origin::Restore { mark, term: 5 }) };
+    Answer { record: Record { identity, ..Record::new(membership, 3) }, ..member_answer(5, (0, 0)) }
+}
+
+#[test]
+fn an_unused_restored_directory_joins_only_servers_of_the_same_restore() {
+    use Membership::{Empty, Founder, Member, Recovering};
+    let blank = Answer { record: Record::new(Empty, 3), ..member_answer(0, (0, 0)) };
+    let unused = restored_answer(Empty, 1);
+    for (own, peers, membership, mismatch) in [
+        (unused, [unused; 2], Founder, None),
+        (unused, [unused, blank], Empty, None),
+        (blank, [unused; 2], Empty, None),
+        (unused, [restored_answer(Member, 1), unused], Recovering, None),
+        (unused, [restored_answer(Empty, 2); 2], Empty, Some(Mismatch::Restore)),
+        (unused, [member_answer(5, (0, 0)); 2], Empty, Some(Mismatch::Restore)),
     ] {
-        let mut server =
-            ServerUnderTest::start(Note::from(member_answer(5, (0, 0)).record).marked_as_copy());
-        (0..10).for_each(|_| server.deliver_reports(peers.clone().map(Some)));
-        let found = (server.recovery.majority_has_lost_data(), server.recovery.may_campaign());
-        assert_eq!(found, (is_lost, recovers), "{peers:?}");
+        let mut server = ServerUnderTest::start(own.record.into());
+        (0..10).for_each(|_| server.deliver_answers(peers.map(Some)));
+        let ServerUnderTest { recovery, .. } = server;
+        let found = (recovery.membership_record().membership, recovery.group_mismatch_error());
+        assert_eq!(found, (membership, mismatch), "{peers:?}");
+    }
+}
+
+/// Such a directory has no id that could differ.
+#[test]
+fn a_restored_group_refuses_a_directory_of_data_format_2() {
+    let old = Note::from(Record::new(Membership::Member, 3));
+    for note in [old.clone(), old.marked_as_recovering()] {
+        let mut server = ServerUnderTest::start(note);
+        let peers = [Some(restored_answer(Membership::Member, 1)); 2];
+        (0..10).for_each(|_| server.deliver_answers(peers));
+        assert_eq!(server.recovery.group_mismatch_error(), Some(Mismatch::Restore));
+    }
+}
+
+/// Otherwise unused directories could later found a second group with that founder, and its id.
+#[test]
+fn a_restored_group_holds_no_election_while_it_may_have_a_founder() {
+    let [member, founder] =
+        [Membership::Member, Membership::Founder].map(|it| restored_answer(it, 1));
+    for (peers, may_campaign) in [
+        ([Some(member), Some(founder)], false),
+        ([Some(member), None], false),
+        ([Some(member), Some(member)], true),
+        ([Some(Answer { term: 6, ..member }), None], true),
+    ] {
+        let mut server = ServerUnderTest::start(member.record.into());
+        (0..10).for_each(|_| server.deliver_answers(peers));
+        assert_eq!(server.recovery.may_campaign(), may_campaign, "{peers:?}");
     }
 }
 
@@ -285,15 +333,15 @@ fn a_new_directory_is_confirmed_only_once_the_old_one_is_stored_as_replaced() {
     let (old, new) = (member_answer(5, (0, 0)), recovering_answer(9));
     let ServerUnderTest { core, recovery } = &mut server;
     recovery.handle_state_reply(recovery.asked_at(1), 1, new.into(), core, Time::ZERO);
-    assert_eq!(server.found_directory(new.record), None);
+    assert_eq!(server.answer_to(new.record).found_directory, None);
     server.deliver_answers([None; 2]);
-    assert_eq!(server.found_directory(new.record), Some(9));
+    assert_eq!(server.answer_to(new.record).found_directory, Some(9));
 
     let mut restarted = ServerUnderTest::start(server.recovery.saved_note().clone());
     (0..10).for_each(|_| restarted.deliver_answers([Some(old), None]));
-    assert_eq!(restarted.found_directory(old.record), Some(REPLACED));
+    assert!(restarted.answer_to(old.record).is_replaced);
     // The server never saw this id, which a directory has drawn in data format 4.
-    assert_eq!(restarted.found_directory(Record { directory: 8, ..old.record }), Some(REPLACED));
+    assert!(restarted.answer_to(Record { directory: 8, ..old.record }).is_replaced);
     assert!(!restarted.recovery.may_follow_leader() && !restarted.recovery.has_found(1, 0));
 }
 
@@ -306,7 +354,7 @@ fn a_recovering_server_learns_which_directories_are_replaced() {
     let mut server = ServerUnderTest::new(Membership::Recovering);
     (0..10).for_each(|_| server.deliver_reports(reports.clone()));
     assert!(!server.recovery.may_follow_leader());
-    assert_eq!(server.found_directory(member.record), Some(REPLACED));
+    assert!(server.answer_to(member.record).is_replaced);
 }
 
 #[test]
@@ -317,12 +365,10 @@ fn answers_from_another_group_are_not_counted() {
             ..member_answer(9, (9, 9))
         })
     };
+    let own = member_answer(0, (0, 0)).record.identity;
     for (identity, mismatch) in [
-        (Identity { group: Some(8), servers: 3 }, Mismatch::Group { own: GROUP_ID, peers: 8 }),
-        (
-            Identity { group: Some(GROUP_ID), servers: 5 },
-            Mismatch::PeersSize { listed: 3, peers: 5 },
-        ),
+        (Identity { group: Some(8), ..own }, Mismatch::Group { own: GROUP_ID, peers: 8 }),
+        (Identity { servers: 5, ..own }, Mismatch::PeersSize { listed: 3, peers: 5 }),
     ] {
         let ServerUnderTest { recovery, .. } =
             ServerUnderTest::after_answer_rounds(Membership::Member, 10, [foreign(identity); 2]);

@@ -2,6 +2,7 @@
 //! faults.
 
 mod machines;
+mod restores;
 
 use std::collections::BTreeMap;
 
@@ -42,6 +43,8 @@ struct SimulatedServer {
     copies: Vec<Directory>,
     /// The directory on a volume that is not mounted.
     unmounted: Option<Directory>,
+    /// Directories that it had before the group was restored.
+    abandoned: Vec<Directory>,
 }
 
 /// The contents of a data directory.
@@ -49,11 +52,14 @@ struct SimulatedServer {
 struct Directory {
     disk: Saved,
     note: Note,
+    /// Whether the group has been restored since it used this directory.
+    is_abandoned: bool,
 }
 
 impl Directory {
     fn empty(servers: usize) -> Directory {
-        Directory { disk: Saved::default(), note: Record::new(Membership::Empty, servers).into() }
+        let note = Record::new(Membership::Empty, servers).into();
+        Directory { disk: Saved::default(), note, is_abandoned: false }
     }
 }
 
@@ -118,6 +124,11 @@ pub(super) struct FaultAndCommitCounts {
     pub(super) moved: u64,
     pub(super) remounted: u64,
     pub(super) majority_unmounted: u64,
+    pub(super) group_restored: u64,
+    pub(super) reused_on_one: u64,
+    pub(super) reused_on_majority: u64,
+    pub(super) reused_on_all: u64,
+    pub(super) returned: u64,
     pub(super) committed: u64,
 }
 
@@ -142,6 +153,8 @@ pub(super) struct Simulation<'a> {
     /// Every committed entry from index 1 on, with the term in which it was committed.
     committed: Vec<(Entry, Term)>,
     group: Option<GroupId>,
+    /// The unused result of the latest restore, and the committed entries in it.
+    output: Option<(Directory, Vec<(Entry, Term)>)>,
     /// The longest pause between two commands of the client. Some groups are idle most of the time.
     pause_millis_max: u64,
     counts: &'a mut FaultAndCommitCounts,
@@ -157,6 +170,7 @@ impl<'a> Simulation<'a> {
             directory: Directory::empty(servers),
             copies: Vec::new(),
             unmounted: None,
+            abandoned: Vec::new(),
         };
         let mut simulation = Simulation {
             now: Time::ZERO,
@@ -172,6 +186,7 @@ impl<'a> Simulation<'a> {
             leaders: BTreeMap::new(),
             committed: Vec::new(),
             group: None,
+            output: None,
             pause_millis_max: if seed.is_multiple_of(3) { 5000 } else { 200 },
             counts,
         };
@@ -193,6 +208,7 @@ impl<'a> Simulation<'a> {
     pub(super) fn run_without_faults(&mut self) {
         self.is_fault_free = true;
         self.mount_majority();
+        self.wipe_abandoned_directories();
         self.heal_network_and_start_servers();
         self.events.retain(|_, event| !matches!(event, Event::Client));
         self.run_for(Time::from_secs(10));
@@ -273,9 +289,7 @@ impl<'a> Simulation<'a> {
                     return self.receive_answer(from, incarnation, to, None);
                 }
                 let answer = self.step(to, |core, recovery, _| {
-                    let report = recovery.answer_state_request(&question, core);
-                    let is_whole = question.record.membership == Membership::Recovering;
-                    (asked_at, if is_whole { report } else { report.answer.into() })
+                    (asked_at, recovery.answer_state_request(&question, core))
                 });
                 self.send_message(Event::Answer { to: from, incarnation, from: to, answer });
                 if let Some((_, recovery)) = &self.machines[to].up
@@ -421,7 +435,12 @@ impl<'a> Simulation<'a> {
 
     fn check_safety_properties(&mut self, me: Address) {
         let machine = &self.machines[me];
-        let Some((core, _)) = &machine.up else { return };
+        let Some((core, recovery)) = &machine.up else { return };
+        if machine.directory.is_abandoned {
+            // A machine that was replaced before the restore may still act in its old group.
+            let takes_part = self.addresses.contains(&me) && recovery.may_follow_leader();
+            return assert!(!takes_part, "server {me} takes part with an abandoned directory");
+        }
         let (term, leads) = core.state();
         if leads {
             let leader = *self.leaders.entry(term).or_insert((me, machine.incarnation));

@@ -9,6 +9,7 @@ use std::{
 
 use linearizability::{Annotation, AnnotationKind};
 use nix::sys::signal::Signal;
+use server_process::CONTROLLER;
 
 use torture::{
     folder::copy,
@@ -158,7 +159,10 @@ impl Nemesis {
                 tokio::time::sleep(step.lasts).await;
                 self.start(server)?;
             }
-            Fault::KillAll => {
+            Fault::Restored if self.servers.name != CONTROLLER => {
+                self.restore_group(server, step.lasts).await?;
+            }
+            Fault::KillAll | Fault::Restored => {
                 (0..self.servers.count()).try_for_each(|server| self.servers.kill(server))?;
                 tokio::time::sleep(step.lasts).await;
                 self.start_all()?;
@@ -241,6 +245,36 @@ impl Nemesis {
         fs::rename(&new, &old)?;
         self.start_with(server, &["--restored"])?;
         self.servers.wait_until_recovered().await
+    }
+
+    /// Injects [`Fault::Restored`]. The restore lacks one directory, and must still lose nothing.
+    async fn restore_group(&mut self, server: usize, lasts: Duration) -> anyhow::Result<()> {
+        let (count, data) = (self.servers.count(), self.servers.data_directory(server));
+        let [out, abandoned, present] =
+            ["restored", "abandoned", "present"].map(|name| data.with_extension(name));
+        self.servers.wait_until_recovered().await?;
+        (0..count).try_for_each(|server| self.servers.kill(server))?;
+        self.servers.restore(&out, (0..count).filter(|other| *other != server)).await?;
+        fs::rename(&data, &abandoned)?;
+        for id in 0..count {
+            let data = self.servers.data_directory(id);
+            // The copy for `Fault::OldCopy` belongs to the old group too.
+            for old in [&data, &data.with_extension("old")].into_iter().filter(|it| it.exists()) {
+                fs::remove_dir_all(old)?;
+            }
+            fs::rename(out.join(id.to_string()), data)?;
+        }
+        self.start_all()?;
+        self.servers.wait_until_recovered().await?;
+        tokio::time::sleep(lasts).await;
+        self.servers.kill(server)?;
+        fs::rename(&data, &present)?;
+        fs::rename(&abandoned, &data)?;
+        self.start(server)?;
+        self.servers.wait_for_exit(server).await?;
+        fs::remove_dir_all(&data)?;
+        fs::rename(&present, &data)?;
+        self.start(server)
     }
 
     /// Injects [`Fault::CopiedBack`] or [`Fault::CopiedOver`]. A server that trusted the old files

@@ -48,6 +48,10 @@ pub(crate) enum Fault {
     /// The server boots without its volume, and recovers in an empty directory. Then, as in
     /// [`Fault::Usurp`], it restarts with the volume. The lagging follower restarts too.
     Unmounted,
+    /// All servers are killed, and restart on the result of `kvctl restore`. Then one of them must
+    /// refuse its old directory. A controller is only killed, because its groups would have to
+    /// restart too.
+    Restored,
     /// Detects a leader that counts its own unsynced entries towards a majority. First one follower
     /// is cut off and falls behind. Then the leader is killed and restarted, the first follower is
     /// reconnected, and the other follower is cut off. The old leader and the first follower now
@@ -82,7 +86,7 @@ impl fmt::Display for Step {
 /// Returns the endless schedule for a seed.
 pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
     /// Each fault, with its relative frequency.
-    const WEIGHTED_FAULTS: [(Fault, u32); 15] = [
+    const WEIGHTED_FAULTS: [(Fault, u32); 16] = [
         (Fault::Kill, 8),
         (Fault::Usurp, 6),
         (Fault::KillAll, 2),
@@ -98,6 +102,7 @@ pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = St
         (Fault::CopiedBack, 2),
         (Fault::CopiedOver, 1),
         (Fault::Unmounted, 2),
+        (Fault::Restored, 2),
     ];
     let mut rng = SmallRng::seed_from_u64(seed);
     std::iter::repeat_with(move || {

@@ -18,7 +18,7 @@ impl Directory {
     }
 
     /// Returns the directory that a server finds after the files have been copied.
-    fn copied(self) -> Directory {
+    pub(super) fn copied(self) -> Directory {
         Directory { note: self.note.marked_as_copy(), ..self }
     }
 
@@ -37,9 +37,9 @@ impl Simulation<'_> {
         if self.addresses.contains(&me) {
             machine.peers.clone_from(&self.addresses);
         }
-        let Directory { disk, note } = machine.directory.clone();
+        let Directory { disk, note, .. } = machine.directory.clone();
         let core = Core::new(machine.id, servers, disk, seed, self.now);
-        let recovery = Recovery::new(machine.id, note, self.rng.random(), false);
+        let recovery = Recovery::new(machine.id, note, self.rng.random());
         machine.up = Some((core, recovery));
         let incarnation = machine.incarnation;
         self.schedule(Time::ZERO, Event::Ask { server: me, incarnation });
@@ -67,9 +67,9 @@ impl Simulation<'_> {
     pub(super) fn make_random_change(&mut self) {
         let servers = self.machines.len();
         let me = *self.addresses.choose(&mut self.rng).expect("a group has servers");
-        match self.rng.random_range(0..30) {
+        match self.rng.random_range(0..34) {
             0 => self.machines[me].up = None,
-            1..=4 | 12..=26 if self.is_majority_unmounted => self.mount_majority(),
+            1..=4 | 12..=30 if self.is_majority_unmounted => self.mount_majority(),
             1 => self.wipe_disk(me),
             2 => self.restore_backup(me),
             3 | 26 => self.restore_backup_silently(me),
@@ -82,9 +82,12 @@ impl Simulation<'_> {
             10..=11 => self.side = (0..servers).map(|_| self.rng.random_range(0..2)).collect(),
             12..=13 => self.move_to_new_machine(me),
             14..=15 => self.copy_backup_back(me),
-            16 => self.restore_whole_backup(),
+            16 => self.restore_group(),
             17..=21 => self.unmount_or_mount_volume(me),
             22..=25 => self.unmount_majority(me),
+            27 => self.use_output_again_on_all(),
+            28 => self.use_output_again(me),
+            29..=30 => self.bring_back_or_wipe_abandoned_directory(me),
             _ => self.side.fill(0),
         }
     }
@@ -93,12 +96,14 @@ impl Simulation<'_> {
     /// peer has stored as replaced may not know that yet.
     fn is_intact(&self, machine: &SimulatedServer) -> bool {
         let id = machine.directory.note.record.directory;
-        let directories = self.machines.iter().flat_map(|peer| {
+        let peers = self.machines.iter().filter(|peer| !peer.directory.is_abandoned);
+        let directories = peers.flat_map(|peer| {
             let in_memory = peer.up.as_ref().and_then(|(_, recovery)| recovery.unsaved_note());
             [peer.directory.note.clone()].into_iter().chain(in_memory)
         });
         let mut tables = directories.map(|note| note.directories);
         !machine.directory.membership().may_have_lost_data()
+            && !machine.directory.is_abandoned
             && !tables.any(|table| table.is_replaced(machine.id, id))
     }
 
@@ -112,13 +117,13 @@ impl Simulation<'_> {
 
     /// Returns whether server `me` can lose data without a majority of the servers having lost
     /// data.
-    fn can_safely_lose_data(&self, me: Address) -> bool {
+    pub(super) fn can_safely_lose_data(&self, me: Address) -> bool {
         let forgetful = self.other_machines(me).filter(|other| !self.is_intact(other)).count();
         forgetful < self.addresses.len() / 2
     }
 
     /// Stops the server, gives it another directory, and perhaps starts it. Returns the old one.
-    fn replace_disk(&mut self, me: Address, directory: Directory) -> Directory {
+    pub(super) fn replace_disk(&mut self, me: Address, directory: Directory) -> Directory {
         self.machines[me].up = None;
         let old = std::mem::replace(&mut self.machines[me].directory, directory);
         if self.rng.random() {
@@ -131,7 +136,7 @@ impl Simulation<'_> {
     fn wipe_disk(&mut self, me: Address) {
         if self.can_safely_lose_data(me) {
             self.counts.emptied += 1;
-            self.replace_disk(me, Directory::empty(self.addresses.len()));
+            self.replace_disk(me, self.new_directory());
         }
     }
 
@@ -146,7 +151,7 @@ impl Simulation<'_> {
             return;
         }
         let Some(volume) = self.machines[me].unmounted.take() else {
-            let empty = Directory::empty(self.addresses.len());
+            let empty = self.new_directory();
             self.machines[me].unmounted = Some(self.replace_disk(me, empty));
             return self.heal_network_and_start_servers();
         };
@@ -165,8 +170,9 @@ impl Simulation<'_> {
         }
     }
 
-    /// Starts a majority on empty directories or on old copies, but not the server `original`. The
-    /// group must lose nothing, and must continue once the volumes are mounted again.
+    /// Starts a majority on empty directories, old copies or the result of the latest restore, but
+    /// not the server `original`. The group must lose nothing, and must continue once the volumes
+    /// are mounted again.
     fn unmount_majority(&mut self, original: Address) {
         let servers = self.addresses.len();
         if servers < 3 || !self.are_all_intact_members() {
@@ -176,9 +182,12 @@ impl Simulation<'_> {
         self.is_majority_unmounted = true;
         self.machines.iter_mut().for_each(|machine| machine.unmounted = None);
         let others = self.addresses.clone().into_iter().filter(|&me| me != original);
+        let output = self.output.clone().filter(|_| self.rng.random()).map(|(unused, _)| unused);
+        self.counts.reused_on_majority += u64::from(output.is_some());
         for me in others.take(servers / 2 + 1) {
             let copy = self.random_backup(me).filter(|_| self.rng.random_ratio(3, 4));
             let other = copy.map_or_else(|| Directory::empty(servers), Directory::copied);
+            let other = output.clone().unwrap_or(other);
             self.machines[me].unmounted = Some(self.replace_disk(me, other));
             self.start_server(me);
         }
@@ -220,6 +229,7 @@ impl Simulation<'_> {
             directory: backup.map_or_else(|| Directory::empty(servers), Directory::copied),
             copies: Vec::new(),
             unmounted: None,
+            abandoned: Vec::new(),
         });
         self.side.push(0);
         self.addresses[self.machines[old].id] = new;
@@ -231,9 +241,9 @@ impl Simulation<'_> {
     }
 
     /// Returns a backup of the server's disk from a random earlier instant. Returns `None` if there
-    /// is no backup, if the group has not been founded yet, or if the backup has another group id.
-    fn random_backup(&mut self, me: Address) -> Option<Directory> {
-        let copy = self.machines[me].copies.choose(&mut self.rng)?;
+    /// is no backup, if the group has not been founded yet, or if the backup is another group's.
+    pub(super) fn random_backup(&mut self, me: Address) -> Option<Directory> {
+        let copy = self.machines[me].copies.choose(&mut self.rng).filter(|it| !it.is_abandoned)?;
         self.group
             .is_some_and(|id| copy.note.record.saved_group_id().is_none_or(|own| own == id))
             .then(|| copy.clone())
@@ -252,15 +262,6 @@ impl Simulation<'_> {
         if let Some(backup) = self.random_backup(me).filter(|_| self.can_safely_lose_data(me)) {
             self.counts.copied += 1;
             self.replace_disk(me, backup.copied());
-        }
-    }
-
-    /// Stops all servers, and replaces their files with copies that are taken at that moment.
-    fn restore_whole_backup(&mut self) {
-        if self.are_all_intact_members() {
-            for me in self.addresses.clone() {
-                self.replace_disk(me, self.machines[me].directory.clone().copied());
-            }
         }
     }
 
@@ -284,13 +285,16 @@ impl Simulation<'_> {
     /// its end, and marks the server as recovering. `directory.rs` checks that a server detects a
     /// truncated log.
     fn restore_truncated_backup(&mut self, me: Address) {
-        let note = self.machines[me].directory.note.clone();
+        let present = self.machines[me].directory.clone();
+        if present.membership() == Membership::Empty {
+            return;
+        }
         if let Some(Directory { mut disk, .. }) =
             self.random_backup(me).filter(|_| self.can_safely_lose_data(me))
         {
             self.counts.cut += 1;
             disk.entries.truncate(self.rng.random_range(0..=disk.entries.len()));
-            self.replace_disk(me, Directory { disk, note }.declared_as_restored());
+            self.replace_disk(me, Directory { disk, ..present }.declared_as_restored());
         }
     }
 
@@ -366,7 +370,7 @@ impl Simulation<'_> {
             recovery.mark_note_saved(note);
         }
         let Record { membership, identity, .. } = machine.directory.note.record;
-        if membership == Membership::Member {
+        if membership == Membership::Member && !machine.directory.is_abandoned {
             let id = identity.group.expect("a member knows its group");
             assert_eq!(*self.group.get_or_insert(id), id, "the group has two ids");
         }
