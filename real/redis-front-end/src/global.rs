@@ -18,6 +18,11 @@ use crate::{
 /// The low bits of a `SCAN` cursor hold a position in a shard, and the other bits hold the shard.
 const SLOT_BITS: u32 = 16;
 
+/// Why a server that forwards commands for other groups' keys does not list its own group's.
+const ONE_GROUP_ONLY: &str = "ERR this server forwards commands to all groups, but KEYS, SCAN and DBSIZE would cover only its \
+    own. To watch shards move, use CLUSTER NODES or `kvctl query`. To list one group's keys, start \
+    its servers with --elsewhere moved";
+
 impl<S: Store> Dispatcher<S> {
     pub(crate) async fn execute_global_command(
         &self,
@@ -30,6 +35,11 @@ impl<S: Store> Dispatcher<S> {
             GlobalCommand::Info(sections) => Ok(self.info_reply(&sections).await),
             GlobalCommand::Cluster(name) => {
                 Ok(self.cluster_reply(&name, self.write_deadline(arrival, 0)).await)
+            }
+            GlobalCommand::Size | GlobalCommand::Keys(_) | GlobalCommand::Scan(..)
+                if S::IS_SHARDED && !self.options.redirect =>
+            {
+                Err(Frame::Error(ONE_GROUP_ONLY.into()))
             }
             GlobalCommand::Size => {
                 self.sum_over_shards(Step::Size, deadline).await.map(Frame::Integer)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use redis::{Commands, cmd};
 
-use crate::harness::{Group, kvctl_output, random_loopback_host, wait_until};
+use crate::harness::{Group, kvctl_output, random_loopback_host, wait_until, wait_until_healthy};
 
 /// As in Redis Cluster, the keys of one command must have the same slot, and each group lists only
 /// its own keys.
@@ -20,7 +20,7 @@ fn the_keys_of_a_command_must_share_a_slot() {
             &["--gid", gid, "--controller", &controller.addresses()],
         )
     };
-    let groups = [start("1", 7100), start("2", 7200)];
+    let mut groups = [start("1", 7100), start("2", 7200)];
     for (gid, group) in ["1", "2"].iter().zip(&groups) {
         kvctl_output(&["--controller", &controller.addresses(), "join", gid, &group.addresses()]);
     }
@@ -44,7 +44,6 @@ fn the_keys_of_a_command_must_share_a_slot() {
         let () = client.set(name, "x").expect("the write succeeds");
     }
 
-    let mut found = Vec::new();
     for mut client in urls.iter().map(connect) {
         let mut transaction = redis::pipe();
         transaction
@@ -56,6 +55,20 @@ fn the_keys_of_a_command_must_share_a_slot() {
         assert_eq!(transaction.query(&mut client), Ok((2, [Some("xy".to_owned()), None])));
         let refused = client.del::<_, ()>(&["{7}name", "{8}name"]).expect_err("two slots");
         assert_eq!(refused.code(), Some("CROSSSLOT"), "{refused}");
+        for command in [cmd("KEYS").arg("*"), cmd("SCAN").arg(0), &mut cmd("DBSIZE")] {
+            let refused = command.query::<()>(&mut client).expect_err("it would miss other groups");
+            assert!(refused.to_string().contains("--elsewhere moved"), "{refused}");
+        }
+    }
+
+    // A server that redirects its clients lists its own group's keys, as in Redis Cluster.
+    for group in &mut groups {
+        group.arguments.push("--elsewhere=moved".into());
+        group.restart_all();
+    }
+    wait_until_healthy(&["--controller", &controller.addresses()]);
+    let mut found = Vec::new();
+    for mut client in urls.iter().map(connect) {
         let keys: Vec<String> = client.keys("*name").expect("a list");
         assert_eq!(cmd("DBSIZE").query(&mut client), Ok(keys.len()));
         let scanned: BTreeSet<String> =
