@@ -16,7 +16,7 @@ use xtask::copy::{Replacement, WorkspaceCopy};
 use crate::workspace::Workspace;
 
 /// The commit of the last release.
-const LAST_RELEASE: &str = "8f9fa17e";
+const LAST_RELEASE: &str = "6c22908e";
 
 /// The example programs that the release's pages show or link to.
 const EXAMPLES: [&str; 5] = [
