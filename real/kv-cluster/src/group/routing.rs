@@ -2,8 +2,9 @@
 //!
 //! Such an address may be out of date, because the server has moved. It may also lead into another
 //! cluster: a restored backup contains the addresses of the original, which may still be running.
-//! The two clusters have the same stored IDs, but their controllers are different processes. So a
-//! server is called only after it has confirmed that it uses the same controller as the caller.
+//! A configuration does not tell the two clusters apart, but their controllers are different
+//! processes. So a server is called only after it has confirmed that it uses the same controller as
+//! the caller.
 
 use std::{
     collections::{BTreeMap, HashSet},

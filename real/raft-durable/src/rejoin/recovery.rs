@@ -225,8 +225,13 @@ pub(super) struct Recovery {
 
 impl Recovery {
     /// Starts with the note from the disk. `proposal` is a random number.
-    pub(super) fn new(me: ServerId, note: Note, proposal: GroupId) -> Recovery {
+    pub(super) fn new(me: ServerId, mut note: Note, proposal: GroupId) -> Recovery {
         let mut record = note.record;
+        if record.saved_group_id().is_none() && record.identity.origin != Some(Origin::Empty) {
+            // This directory has never taken part, and fits a group that has been restored since.
+            // The table may be that of the old group, and would call the new directories replaced.
+            note.directories = Directories::default();
+        }
         if record.membership == Membership::Recovering {
             record.directory = provisional_id(proposal);
         }

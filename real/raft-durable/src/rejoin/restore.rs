@@ -9,7 +9,7 @@ use std::{
 
 use labgob::{DecodeError, Tag};
 use raft::{Index, ServerId, Term, log::Entry, ready::Head};
-use raft_disk::{DirectoryContents, Storage};
+use raft_disk::{DirectoryContents, Reason, Storage};
 
 use super::{
     directories::Directories,
@@ -42,6 +42,7 @@ pub struct RestoreReport {
 impl RestoreReport {
     /// Returns whether the result is certain to have every write that was acknowledged before the
     /// first of the inputs was stopped or copied. Each such write is on a majority of the servers.
+    /// Unless the group's size [is recorded](Self::is_size_recorded), this assumes that size.
     pub fn is_complete(&self) -> bool {
         2 * self.intact_servers > self.servers
     }
@@ -54,6 +55,9 @@ pub enum RestoreError {
     /// A directory is in use, or cannot be read or written.
     #[error("{0}")]
     Storage(raft_disk::OpenError),
+    /// An input is damaged.
+    #[error("{0}. To restore the group, name an empty directory in its place")]
+    Damaged(raft_disk::OpenError),
     /// A directory passes its checksums, but its state is not that of this Raft.
     #[error("{}: cannot decode the stored state: {}", .0.display(), .1)]
     Undecodable(PathBuf, DecodeError),
@@ -84,6 +88,15 @@ pub enum RestoreError {
         /// The owners of the new directories.
         owners: Vec<String>,
     },
+}
+
+impl From<raft_disk::OpenError> for RestoreError {
+    fn from(error: raft_disk::OpenError) -> Self {
+        match error.reason {
+            Reason::Damaged { .. } | Reason::MissingLog { .. } => RestoreError::Damaged(error),
+            _ => RestoreError::Storage(error),
+        }
+    }
 }
 
 /// The facts about one input that decide the result.
@@ -143,7 +156,7 @@ struct OpenInput<'a> {
 impl<'a> OpenInput<'a> {
     /// Reads a directory. Returns `None` if its server has never belonged to a group.
     fn read(path: &'a Path) -> Result<Option<Self>, RestoreError> {
-        let contents = DirectoryContents::read(path).map_err(RestoreError::Storage)?;
+        let contents = DirectoryContents::read(path)?;
         let input = contents.map(|contents| OpenInput::decode(path, contents)).transpose();
         let input = input.map_err(|error| RestoreError::Undecodable(path.into(), error))?;
         Ok(input.filter(|input| match &input.note {
@@ -223,7 +236,7 @@ pub fn restore(
     contents.note = note.encode().into();
     for (server, owner) in owners.into_iter().enumerate() {
         contents.owner = owner;
-        contents.write(&out.join(server.to_string())).map_err(RestoreError::Storage)?;
+        contents.write(&out.join(server.to_string()))?;
     }
     Ok(RestoreReport {
         source: path.into(),

@@ -76,7 +76,11 @@ pub(crate) async fn advice(router: &Router, gid: Gid, addresses: &[String]) -> S
     }
 }
 
-async fn describe_foreign_server(router: &Router, addresses: &[String]) -> Option<String> {
+/// Describes one of these servers that uses another controller, if there is one.
+pub(crate) async fn describe_foreign_server(
+    router: &Router,
+    addresses: &[String],
+) -> Option<String> {
     let check = async |address: &String| {
         let is_foreign = tokio::time::timeout(probe::TIMEOUT, router.is_foreign(address)).await;
         is_foreign.ok()?.then(|| format!("the server at {address} uses another controller"))

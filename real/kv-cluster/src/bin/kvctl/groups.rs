@@ -91,8 +91,13 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
 /// Checks that the controller has every configuration that `groups` have applied.
 async fn check_no_rollback<'a>(
     connection: &ConnectionArgs,
-    groups: impl IntoIterator<Item = (&'a Gid, &'a Vec<String>)>,
+    groups: impl IntoIterator<Item = (&'a Gid, &'a Vec<String>)> + Clone,
 ) -> anyhow::Result<()> {
+    let servers: Vec<_> = groups.clone().into_iter().flat_map(|(_, it)| it.clone()).collect();
+    if let Some(problem) = addresses::describe_foreign_server(&connection.router()?, &servers).await
+    {
+        anyhow::bail!("{problem}; see `kvctl status`. Nothing was changed");
+    }
     match rollback::describe_rollback(connection, groups).await? {
         Some(problem) => anyhow::bail!("{problem}. Nothing was changed"),
         None => Ok(()),

@@ -32,6 +32,7 @@ pub(crate) fn run(connection: &ConnectionArgs, arguments: &Arguments) -> anyhow:
     let result = json!({
         "source": report.source.display().to_string(),
         "is_complete": report.is_complete(),
+        "is_size_recorded": report.is_size_recorded,
         "directories": directories,
     });
     connection.print_result(&result, || {
@@ -46,7 +47,7 @@ pub(crate) fn run(connection: &ConnectionArgs, arguments: &Arguments) -> anyhow:
 /// Restores a group of any of our servers, whose name and cluster the directories record.
 fn restore(out: &Path, inputs: &[PathBuf]) -> anyhow::Result<RestoreReport> {
     let first = inputs.iter().find_map(|input| DirectoryContents::read(input).transpose());
-    let owner = first.ok_or(RestoreError::NoData)?.map_err(RestoreError::Storage)?.owner;
+    let owner = first.ok_or(RestoreError::NoData)?.map_err(RestoreError::from)?.owner;
     let (group, cluster) = server_process::parse_owner(&owner).ok_or_else(|| {
         anyhow!(
             "this is the data of {owner}; restore your own service with `raft_durable::restore`"
@@ -68,9 +69,11 @@ fn describe(report: &RestoreReport) -> String {
         ));
     }
     lines.push(if report.is_complete() {
-        "The result has every write that was acknowledged before these directories were stopped \
-         or copied."
-            .into()
+        let subject = if report.is_size_recorded { "The" } else { "If that size is right, the" };
+        format!(
+            "{subject} result has every write that was acknowledged before the oldest of these \
+             directories was stopped or copied."
+        )
     } else {
         format!(
             "The result may lack acknowledged writes, because these directories are known to be \
@@ -95,7 +98,8 @@ pub(crate) fn restore_in_place(folder: &Path, name: &str, servers: u16) -> anyho
         remove_if_present(&copies)?;
         rename_durably(&unfinished, &finished)?;
         println!(
-            "All directories of {name} are copies, so they are restored, and kept in {}.\n{}\n",
+            "All directories of {name} are copies, so they are restored. They stay in {} until \
+             this happens again.\n{}\n",
             copies.display(),
             describe(&report)
         );

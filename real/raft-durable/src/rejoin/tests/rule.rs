@@ -298,6 +298,15 @@ fn an_unused_restored_directory_joins_only_servers_of_the_same_restore() {
     }
 }
 
+/// The directory began to recover in the old group, but never learned its id.
+#[test]
+fn a_directory_without_a_group_forgets_which_directories_are_replaced() {
+    let mut note = Note::from(Record::new(Membership::Empty, 3).marked_as_recovering());
+    note.directories.insert_replacement(1, 9);
+    let peer = Record { directory: 11, ..restored_answer(Membership::Member, 1).record };
+    assert!(!ServerUnderTest::start(note).answer_to(peer).is_replaced);
+}
+
 /// Such a directory has no id that could differ.
 #[test]
 fn a_restored_group_refuses_a_directory_of_data_format_2() {

@@ -70,10 +70,7 @@ impl Simulation<'_> {
         (self.committed, self.leaders, self.group) = (committed, BTreeMap::new(), None);
         for machine in &mut self.machines {
             let directories = machine.copies.drain(..).chain(machine.unmounted.take());
-            let directories = directories.chain([machine.directory.clone()]);
-            // A directory without a final id has nothing of the abandoned history.
-            let used = directories.filter(|it| it.note.record.final_group_id().is_some());
-            machine.abandoned.extend(used.map(|it| Directory { is_abandoned: true, ..it }));
+            machine.abandoned.extend(directories.chain([machine.directory.clone()]));
             machine.directory.is_abandoned = true;
         }
         for me in self.addresses.clone() {
@@ -92,7 +89,12 @@ impl Simulation<'_> {
         if let Some(old) = old.filter(|_| self.can_safely_lose_data(me)) {
             self.counts.returned += 1;
             let old = if self.rng.random() { old.copied() } else { old };
-            self.replace_disk(me, old);
+            // A directory without a group id has never taken part, and may fit the new group.
+            let (unused, _) = self.output.as_ref().expect("the group has been restored");
+            let record = old.note.record;
+            let is_abandoned =
+                record.final_group_id().is_some() || record.conflicts_with(&unused.note.record);
+            self.replace_disk(me, Directory { is_abandoned, ..old });
             self.start_server(me);
         }
     }
