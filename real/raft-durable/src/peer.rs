@@ -13,11 +13,15 @@ use tarpc::{
 use crate::{DurableRaft, ServerState};
 
 /// Distinguishes the directories that have had the same server id. A server draws a random
-/// directory id when it recovers from a loss of data, or starts on a restored directory.
+/// directory id when it recovers from a loss of data.
 pub(super) type DirectoryId = u64;
 
-/// The id of any other directory. Its server sends the plain requests of the labs.
+/// The id of a directory that has never recovered.
 pub(super) const ORIGINAL_DIRECTORY: DirectoryId = 0;
+
+/// Identifies the directory from which a Raft request comes. Unless the group has been restored, it
+/// is the directory's id. [`ORIGINAL_DIRECTORY`] sends the plain requests of the labs.
+pub(super) type SenderId = u64;
 
 /// The endpoint through which a real server sends Raft's requests to one peer.
 pub(super) struct PeerEnd<'a> {
@@ -31,9 +35,9 @@ impl Stub for PeerEnd<'_> {
 
     async fn call(&self, context: Context, request: Self::Req) -> Result<Self::Resp, RpcError> {
         if let Some(rejoining) = &self.state.rejoining
-            && rejoining.directory_id() != ORIGINAL_DIRECTORY
+            && rejoining.sender_id() != ORIGINAL_DIRECTORY
         {
-            return rejoining.send_with_directory_id(self.end, context, request).await;
+            return rejoining.send_with_sender_id(self.end, context, request).await;
         }
         self.end.ask(context, request).await
     }
@@ -52,10 +56,10 @@ impl DurableRaft {
         PeerEnd { state, end: &state.transfer_peers[to] }.into()
     }
 
-    /// Returns the id of this server's directory.
-    pub(super) fn directory_id(&self) -> DirectoryId {
+    /// Returns the id with which this server sends Raft's requests.
+    pub(super) fn sender_id(&self) -> SenderId {
         if let Some(rejoining) = &self.state.rejoining {
-            return rejoining.directory_id();
+            return rejoining.sender_id();
         }
         ORIGINAL_DIRECTORY
     }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use tarpc::{client::RpcError, context, server::Serve};
 use tokio::sync::Mutex;
 
-use crate::{DurableRaft, peer::DirectoryId};
+use crate::{DurableRaft, peer::SenderId};
 
 /// The maximum payload of one piece.
 const PIECE_BYTES: usize = 2 << 20;
@@ -75,8 +75,8 @@ impl LargeRequest {
 #[tarpc::service]
 pub(super) trait PieceService {
     /// Stores one piece (Figure 13, steps 2 to 4). After the last one, handles the whole request.
-    /// `directory` is the id of the sender's directory.
-    async fn take(directory: DirectoryId, piece: Piece) -> PieceReply;
+    /// `directory` identifies the sender's directory.
+    async fn take(directory: SenderId, piece: Piece) -> PieceReply;
 }
 
 /// One piece of a large request.
@@ -153,7 +153,7 @@ impl DurableRaft {
 }
 
 impl PieceService for DurableRaft {
-    async fn take(self, _: context::Context, directory: DirectoryId, piece: Piece) -> PieceReply {
+    async fn take(self, _: context::Context, directory: SenderId, piece: Piece) -> PieceReply {
         let (LargeRequest::Entry(AppendEntriesArgs { leader_id, .. })
         | LargeRequest::Snapshot(InstallSnapshotArgs { leader_id, .. })) = piece.request;
         let reply = self.receive_piece(piece);
@@ -180,7 +180,7 @@ impl DurableRaft {
             };
             *piece.request.payload() = payload.slice(start..end);
             let peer = &self.state.pieces.ends[to];
-            match peer.take(context::current(), self.directory_id(), piece).await? {
+            match peer.take(context::current(), self.sender_id(), piece).await? {
                 PieceReply::All(reply) => return Ok(reply),
                 PieceReply::Part(next) => start = payload.len().min(next as usize),
                 PieceReply::Refused => return Err(labrpc::no_answer()),
@@ -380,7 +380,7 @@ mod tests {
     struct PeerThatLosesFirstPiece(Arc<std::sync::Mutex<(u32, PartialRequest)>>);
 
     impl PieceService for PeerThatLosesFirstPiece {
-        async fn take(self, _: context::Context, _: DirectoryId, piece: Piece) -> PieceReply {
+        async fn take(self, _: context::Context, _: SenderId, piece: Piece) -> PieceReply {
             let (pieces, incoming) = &mut *self.0.lock().expect("the lock is not poisoned");
             *pieces += 1;
             if *pieces == 2 {

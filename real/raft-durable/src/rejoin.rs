@@ -48,7 +48,7 @@ use self::{
 };
 use crate::{
     DurableRaft,
-    peer::{DirectoryId, ORIGINAL_DIRECTORY},
+    peer::{ORIGINAL_DIRECTORY, SenderId},
 };
 
 /// How often a server asks its peers for their state, until it may start elections.
@@ -76,8 +76,8 @@ pub(super) trait RejoinService {
     async fn rejoin(question: Question) -> Report;
     /// Returns what the server knows about its group.
     async fn group() -> GroupReport;
-    /// Handles a Raft request from a server whose directory does not have the original id.
-    async fn raft(directory: DirectoryId, request: RaftServiceRequest) -> RaftServiceResponse;
+    /// Handles a Raft request from a server whose id as a sender is not the original one.
+    async fn raft(directory: SenderId, request: RaftServiceRequest) -> RaftServiceResponse;
 }
 
 type RejoinClient = RejoinServiceClient<ClientEnd<RejoinServiceRequest, RejoinServiceResponse>>;
@@ -141,19 +141,19 @@ impl RejoinState {
         self.recovery.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the id of this server's directory.
-    pub(super) fn directory_id(&self) -> DirectoryId {
-        self.lock_recovery().membership_record().directory
+    /// Returns the id with which this server sends Raft's requests.
+    pub(super) fn sender_id(&self) -> SenderId {
+        self.lock_recovery().sender_id()
     }
 
     /// Sends a Raft request together with the id of this server's directory.
-    pub(super) async fn send_with_directory_id(
+    pub(super) async fn send_with_sender_id(
         &self,
         end: &RaftEnd,
         context: context::Context,
         request: RaftServiceRequest,
     ) -> Result<RaftServiceResponse, RpcError> {
-        RejoinClient::from(end.untyped().client()).raft(context, self.directory_id(), request).await
+        RejoinClient::from(end.untyped().client()).raft(context, self.sender_id(), request).await
     }
 
     /// Returns whether the recovery rule allows the server to start an election.
@@ -219,7 +219,7 @@ impl DurableRaft {
     pub(super) async fn unless_replaced<T>(
         &self,
         server: ServerId,
-        directory: DirectoryId,
+        directory: SenderId,
         handler: impl Future<Output = T>,
     ) -> Option<T> {
         let Some(rejoining) = &self.state.rejoining else {
@@ -486,7 +486,7 @@ impl RejoinService for DurableRaft {
     async fn raft(
         self,
         context: context::Context,
-        directory: DirectoryId,
+        directory: SenderId,
         request: RaftServiceRequest,
     ) -> RaftServiceResponse {
         let (sender, refusal) = sender_and_refusal(&request);

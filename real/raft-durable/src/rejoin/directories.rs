@@ -9,18 +9,12 @@ use serde::{Deserialize, Serialize};
 use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
 
 /// The upper bits of an id, which show its kind. The other bits are random. An id of neither kind
-/// is a server's first one in its group, or was drawn in data format 4.
+/// is the original one, or was drawn in data format 4.
 const KIND_BITS: DirectoryId = 0xff_ffff << 40;
 /// The kind of an id that replaces no directory.
 const PROVISIONAL_KIND: DirectoryId = 0xff_ffff << 40;
 /// The kind of an id that all peers store before its directory takes part.
 const FINAL_KIND: DirectoryId = 0xff_fffe << 40;
-
-/// Returns the first id of a directory that a restore has written. It is not the original id,
-/// because a machine of the abandoned group may still send requests with that one.
-pub(super) fn restored_id(random: u64) -> DirectoryId {
-    (random & !KIND_BITS) | 1
-}
 
 /// Returns the id that a recovering server uses until it is allowed to replace its predecessor.
 pub(super) fn provisional_id(random: u64) -> DirectoryId {
@@ -42,8 +36,8 @@ pub(super) fn is_provisional(directory: DirectoryId) -> bool {
 pub(super) struct Directories(BTreeMap<ServerId, BTreeMap<DirectoryId, bool>>);
 
 impl Directories {
-    /// Returns whether another directory has taken the place of this one. An unknown id of neither
-    /// kind is older than any known one.
+    /// Returns whether another directory has taken the place of this one. An unknown id from before
+    /// ids were stored is older than any known one.
     pub(super) fn is_replaced(&self, server: ServerId, directory: DirectoryId) -> bool {
         let is_old = ![PROVISIONAL_KIND, FINAL_KIND].contains(&(directory & KIND_BITS));
         let has_successor = |known: &BTreeMap<_, _>| *known.get(&directory).unwrap_or(&is_old);

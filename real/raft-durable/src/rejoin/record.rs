@@ -3,7 +3,7 @@
 use raft::Term;
 use serde::{Deserialize, Serialize};
 
-use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
+use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY, SenderId};
 
 /// A random number that identifies a group. It is chosen when the group first forms.
 pub(super) type GroupId = u64;
@@ -64,6 +64,12 @@ pub(super) struct Identity {
 }
 
 impl Identity {
+    /// Returns the id with which a directory of this group sends Raft's requests. After a restore it
+    /// depends on the group's id, because a machine of the old group may still be sending.
+    pub(super) fn sender_id(&self, directory: DirectoryId) -> SenderId {
+        directory ^ self.group.filter(|_| self.is_restored()).unwrap_or(0)
+    }
+
     /// Returns whether the group comes from a restore.
     pub(super) fn is_restored(&self) -> bool {
         matches!(self.origin, Some(Origin::Restore { .. }))
@@ -169,6 +175,13 @@ impl Record {
     /// Returns the group id, or `None` if it can still change because the group is not founded.
     pub(super) fn final_group_id(&self) -> Option<GroupId> {
         self.identity.group.filter(|_| self.membership.knows_group_has_formed())
+    }
+
+    /// Returns whether the server can tell its peers from servers of other groups, as far as its
+    /// group allows. A group of data format 1 or 2 has no id at first.
+    pub(super) fn knows_its_group(&self) -> bool {
+        self.membership.knows_group_has_formed()
+            && (self.identity.group.is_some() || self.identity.origin == Some(Origin::Empty))
     }
 
     pub(super) fn with_group_id(self, id: GroupId) -> Record {

@@ -70,7 +70,8 @@
 //!
 //! * An answer counts for step 1 only once the answering server has stored that the new id replaces
 //!   all others.
-//! * A recovering server adds the tables of all its peers to its own, in the first round.
+//! * A recovering server adds the tables of all its peers to its own, in the first round. An
+//!   empty one learns its group before that, because a peer may belong to another.
 //! * A server ignores a replaced directory, and answers its questions by telling it to recover.
 //!
 //! Once a replacement takes part, every intact peer therefore knows that the old directory is
@@ -113,11 +114,11 @@ use raft::{Index, ServerId, Term, Time, request_vote::RequestVoteArgs, state::Co
 use serde::{Deserialize, Serialize};
 
 use super::{
-    directories::{Directories, final_id, is_provisional, provisional_id, restored_id},
+    directories::{Directories, final_id, is_provisional, provisional_id},
     note::Note,
     record::{GroupId, Identity, Membership, Mismatch, Origin, Record},
 };
-use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY};
+use crate::peer::{DirectoryId, ORIGINAL_DIRECTORY, SenderId};
 
 /// The term and index of a log's last entry. The greater value is more up-to-date (§5.4.1).
 pub(super) type LogEnd = (Term, Index);
@@ -225,13 +226,8 @@ pub(super) struct Recovery {
 
 impl Recovery {
     /// Starts with the note from the disk. `proposal` is a random number.
-    pub(super) fn new(me: ServerId, mut note: Note, proposal: GroupId) -> Recovery {
+    pub(super) fn new(me: ServerId, note: Note, proposal: GroupId) -> Recovery {
         let mut record = note.record;
-        if record.saved_group_id().is_none() && record.identity.origin != Some(Origin::Empty) {
-            // This directory has never taken part, and fits a group that has been restored since.
-            // The table may be that of the old group, and would call the new directories replaced.
-            note.directories = Directories::default();
-        }
         if record.membership == Membership::Recovering {
             record.directory = provisional_id(proposal);
         }
@@ -316,10 +312,15 @@ impl Recovery {
         foreign.map(|(server, _)| server).collect()
     }
 
-    /// Returns whether `directory` was found at the address of `server`. Raft's requests from any
-    /// other directory must not be acknowledged.
-    pub(super) fn has_found(&self, server: ServerId, directory: DirectoryId) -> bool {
-        self.directory_of(server) == Some(directory)
+    /// Returns the id with which this server sends Raft's requests.
+    pub(super) fn sender_id(&self) -> SenderId {
+        self.record.identity.sender_id(self.record.directory)
+    }
+
+    /// Returns whether `sender` is the directory that was found at the address of `server`. Raft's
+    /// requests from any other directory must not be acknowledged.
+    pub(super) fn has_found(&self, server: ServerId, sender: SenderId) -> bool {
+        self.directory_of(server).is_some_and(|it| self.record.identity.sender_id(it) == sender)
     }
 
     fn directory_of(&self, server: ServerId) -> Option<DirectoryId> {
@@ -369,7 +370,7 @@ impl Recovery {
     pub(super) fn should_ask_back(&self, question: &Question) -> bool {
         question.record.membership == Membership::Recovering
             && !self.record.conflicts_with(&question.record)
-            && !self.has_found(question.server, question.record.directory)
+            && self.directory_of(question.server) != Some(question.record.directory)
     }
 
     /// Returns the servers to ask, which are those that have not answered in the current round of
@@ -434,12 +435,12 @@ impl Recovery {
             }
             (peer.directory, peer.directory_changes) = (directory, peer.directory_changes + 1);
         }
-        if let Some(directory) = directory.filter(|&id| !is_provisional(id)) {
+        if let Some(directory) =
+            directory.filter(|&id| self.record.knows_its_group() && !is_provisional(id))
+        {
             if membership == Membership::Recovering {
                 self.directories.insert_replacement(from, directory);
-            } else if membership == Membership::Member
-                && answer.found_directory == Some(self.record.directory)
-            {
+            } else if answer.found_directory == Some(self.record.directory) {
                 // A member that calls another server under this ID may be in a copy of this group.
                 self.directories.insert(from, directory);
             }
@@ -474,8 +475,8 @@ impl Recovery {
         if !self.peers[from].is_verified || asked_at.round != self.round || !is_awaited {
             return;
         }
-        self.directories.merge(directories);
-        if answer.record.identity.origin == self.record.identity.origin {
+        if self.record.knows_its_group() {
+            self.directories.merge(directories);
             self.former_ids.extend(former_ids);
         }
         self.peers[from].answer = Some(answer);
@@ -519,7 +520,7 @@ impl Recovery {
         self.discard_answers();
     }
 
-    /// Restarts step 1, because the answers so far were given to another directory ID.
+    /// Restarts step 1, because the answers so far were given to another directory ID or identity.
     fn discard_answers(&mut self) {
         self.begin_next_round();
         self.previous = None;
@@ -576,7 +577,7 @@ impl Recovery {
             if was_founder && record.membership == Membership::Member && self.started_empty {
                 (self.floor, self.has_reached_floor) = (Some((0, 0)), true);
             }
-            if record.directory != self.record.directory {
+            if record.membership == Membership::Recovering && record != self.record {
                 self.discard_answers();
             }
             (self.record, self.unsaved) = (record, None);
@@ -664,8 +665,8 @@ impl Recovery {
         self.floor = Some(self.floor.map_or(floor, |earlier| earlier.min(floor)));
     }
 
-    /// Adopts the group's id and origin if this server lacks them. Returns false if its peers
-    /// disagree about them.
+    /// Adopts the group's id and origin if this server lacks them. Returns whether it knew its
+    /// group when it got the answers, and they agree.
     fn adopt_identity(&mut self, first: &Round, second: &Round) -> bool {
         if self.record.identity.group.is_some() {
             return true;
@@ -685,7 +686,7 @@ impl Recovery {
         if identity != self.record.identity {
             self.unsaved = Some(Record { identity, ..self.record });
         }
-        true
+        self.record.knows_its_group()
     }
 
     /// Ends a round of questions whose answers show that no server has taken part in Raft yet.
@@ -710,15 +711,13 @@ impl Recovery {
         // An empty directory must not found a group together with restored ones.
         let origin_of = |record: Record| record.identity.origin.unwrap_or(Origin::Empty);
         let origin = origin_of(self.record);
-        let is_restored = self.record.identity.is_restored();
-        let may_found = (self.may_found || is_restored)
+        let may_found = (self.may_found || self.record.identity.is_restored())
             && answers.iter().all(|answer| origin_of(answer.record) == origin);
         let is_second_round = self.previous.replace(answers).is_some();
         if may_found && (is_second_round || empty >= self.majority_size()) {
             let identity = Identity { group, origin: Some(origin), ..self.record.identity };
-            let directory =
-                if is_restored { restored_id(self.directory_seed) } else { self.record.directory };
-            self.unsaved = Some(Record { membership: Membership::Founder, identity, directory });
+            self.unsaved =
+                Some(Record { membership: Membership::Founder, identity, ..self.record });
         }
     }
 
@@ -731,9 +730,7 @@ impl Recovery {
             return;
         }
         for peer in &mut self.peers {
-            peer.answer.take_if(|Answer { record, .. }| {
-                record.membership != Membership::Founder || record.identity != self.record.identity
-            });
+            peer.answer.take_if(|answer| answer.record != self.record);
         }
         if self.is_round_complete() {
             self.unsaved = Some(Record { membership: Membership::Member, ..self.record });

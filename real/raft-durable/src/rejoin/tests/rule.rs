@@ -298,13 +298,28 @@ fn an_unused_restored_directory_joins_only_servers_of_the_same_restore() {
     }
 }
 
-/// The directory began to recover in the old group, but never learned its id.
+/// Server 2 is on a directory from before the restore, whose table calls server 1 replaced.
 #[test]
-fn a_directory_without_a_group_forgets_which_directories_are_replaced() {
-    let mut note = Note::from(Record::new(Membership::Empty, 3).marked_as_recovering());
-    note.directories.insert_replacement(1, 9);
-    let peer = Record { directory: 11, ..restored_answer(Membership::Member, 1).record };
-    assert!(!ServerUnderTest::start(note).answer_to(peer).is_replaced);
+fn an_empty_server_takes_no_table_before_it_knows_its_group() {
+    let member = restored_answer(Membership::Member, 1);
+    let mut abandoned = Report::from(member_answer(5, (0, 0)));
+    abandoned.directories.insert_replacement(1, 9);
+    let mut server = ServerUnderTest::start(Record::new(Membership::Empty, 3).into());
+    (0..10).for_each(|_| server.deliver_reports([Some(member.into()), Some(abandoned.clone())]));
+    assert!(!server.answer_to(member.record).is_replaced && !server.recovery.may_follow_leader());
+}
+
+/// A leader of the old group has the same server id and directory id, and may not have been stopped.
+#[test]
+fn a_restored_group_acknowledges_no_request_of_the_old_group() {
+    let member = restored_answer(Membership::Member, 1);
+    let mut server = ServerUnderTest::start(member.record.into());
+    server.deliver_answers([Some(member); 2]);
+    let is_acknowledged = |record: Record| {
+        server.recovery.has_found(1, ServerUnderTest::start(record.into()).recovery.sender_id())
+    };
+    let senders = [member.record, member_answer(5, (0, 0)).record, member.record.with_group_id(8)];
+    assert_eq!(senders.map(is_acknowledged), [true, false, false]);
 }
 
 /// Such a directory has no id that could differ.

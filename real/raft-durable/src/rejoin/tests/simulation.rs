@@ -23,7 +23,7 @@ use super::super::{
     record::{GroupId, Membership, Record},
     recovery::{AskedAt, Question, Recovery, Report},
 };
-use crate::peer::DirectoryId;
+use crate::peer::SenderId;
 
 /// An index into `Simulation::machines`. Several machines can have the same server id.
 type Address = usize;
@@ -70,7 +70,7 @@ enum Event {
     Request {
         from: Address,
         to: Address,
-        directory: DirectoryId,
+        directory: SenderId,
         incarnation: u32,
         message: Message,
     },
@@ -347,7 +347,7 @@ impl<'a> Simulation<'a> {
         }
         self.check_safety_properties(me);
         let (core, recovery) = self.machines[me].up.as_mut()?;
-        let directory = recovery.membership_record().directory;
+        let directory = recovery.sender_id();
         core.take_committed(usize::MAX);
         if self.rng.random_ratio(1, 50) {
             core.snapshot(core.status().last_applied, Bytes::new());
@@ -378,7 +378,7 @@ impl<'a> Simulation<'a> {
     /// the reply.
     fn deliver_request(
         &mut self,
-        (from, directory): (Address, DirectoryId),
+        (from, directory): (Address, SenderId),
         me: Address,
         incarnation: u32,
         message: Message,

@@ -82,13 +82,14 @@ impl Simulation<'_> {
     /// Starts server `me` on a directory of an abandoned history, or on a copy of one. If a server
     /// already has such a directory, empties it instead.
     pub(super) fn bring_back_or_wipe_abandoned_directory(&mut self, me: Address) {
-        if self.wipe_abandoned_directories() || self.group.is_none() {
+        if self.wipe_abandoned_directories() || !self.is_founded() {
             return;
         }
         let old = self.machines[me].abandoned.choose(&mut self.rng).cloned();
         if let Some(old) = old.filter(|_| self.can_safely_lose_data(me)) {
             self.counts.returned += 1;
-            let old = if self.rng.random() { old.copied() } else { old };
+            let is_founder = old.note.record.membership == Membership::Founder;
+            let old = if is_founder || self.rng.random() { old.copied() } else { old };
             // A directory without a group id has never taken part, and may fit the new group.
             let (unused, _) = self.output.as_ref().expect("the group has been restored");
             let record = old.note.record;
@@ -102,10 +103,13 @@ impl Simulation<'_> {
     /// Returns an empty directory, or the result of the latest restore if the group may still have
     /// to be founded on that.
     pub(super) fn new_directory(&self) -> Directory {
-        let mut records = self.addresses.iter().map(|&me| self.machines[me].directory.note.record);
-        let is_founded = records.all(|record| record.membership.knows_group_has_formed());
-        let unused = self.output.as_ref().filter(|_| !is_founded);
+        let unused = self.output.as_ref().filter(|_| !self.is_founded());
         unused.map_or_else(|| Directory::empty(self.addresses.len()), |(unused, _)| unused.clone())
+    }
+
+    fn is_founded(&self) -> bool {
+        let mut records = self.addresses.iter().map(|&me| self.machines[me].directory.note.record);
+        records.all(|record| record.membership.knows_group_has_formed())
     }
 
     /// Does what the refusal of an abandoned directory advises. Returns whether there was one.
