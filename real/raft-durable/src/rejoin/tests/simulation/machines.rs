@@ -147,6 +147,7 @@ impl Simulation<'_> {
         let me = addresses.find(|&me| self.machines[me].unmounted.is_some()).unwrap_or(me);
         if self.machines[me].directory.membership() != Membership::Member
             || !self.can_safely_lose_data(me)
+            || self.other_machines(me).any(|it| it.directory.membership() == Membership::Founder)
         {
             return;
         }
@@ -286,7 +287,8 @@ impl Simulation<'_> {
     /// truncated log.
     fn restore_truncated_backup(&mut self, me: Address) {
         let present = self.machines[me].directory.clone();
-        if present.membership() == Membership::Empty {
+        // A server gets no entries before it knows its group.
+        if present.note.record.final_group_id().is_none() {
             return;
         }
         if let Some(Directory { mut disk, .. }) =

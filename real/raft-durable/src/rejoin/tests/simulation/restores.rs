@@ -12,9 +12,9 @@ impl Simulation<'_> {
         for (server, me) in self.addresses.clone().into_iter().enumerate() {
             let backup =
                 self.random_backup(me).filter(|_| self.rng.random()).map(Directory::copied);
-            is_current &= backup.is_none();
             let Directory { disk, note, is_abandoned } =
                 backup.unwrap_or_else(|| self.machines[me].directory.clone());
+            is_current &= !note.is_intact_copy;
             if note.record.identity.origin.is_some() && !is_abandoned && self.rng.random_ratio(3, 4)
             {
                 let Head { current_term: term, last_included_index, last_included_term, .. } =
@@ -71,6 +71,10 @@ impl Simulation<'_> {
         for machine in &mut self.machines {
             let directories = machine.copies.drain(..).chain(machine.unmounted.take());
             machine.abandoned.extend(directories.chain([machine.directory.clone()]));
+            // The rule assumes that each server has only one process while the group is founded.
+            if !machine.directory.note.record.membership.knows_group_has_formed() {
+                (machine.up, machine.directory) = (None, Directory::empty(self.addresses.len()));
+            }
             machine.directory.is_abandoned = true;
         }
         for me in self.addresses.clone() {
