@@ -92,7 +92,7 @@ fn copies_wait_for_a_restore_and_every_use_of_its_result_is_another_group() {
     // The unused result and an empty directory both recover.
     let damages: [&dyn Fn(&Path); 2] =
         [&|folder| copy_directory(&out.join("0"), folder), &|folder| {
-            fs::remove_dir_all(folder).expect("it exists")
+            fs::remove_dir_all(folder).expect("it exists");
         }];
     for damage in damages {
         damage(group.folder(0));
