@@ -38,8 +38,8 @@ pub(super) struct Grade {
     /// review them, and `lab grade-all` grades the submission again when it is repeated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) possible_machine_faults: Vec<String>,
-    /// A note for each archive beside the graded code that cannot be opened, and may contain the
-    /// code that the student meant to hand in.
+    /// A note for each archive beside the graded code that cannot be opened, and for each source
+    /// file beside the graded archive. They may contain the code that the student meant to hand in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) unopened_archives: Vec<String>,
     /// Messages for staff about settings of the policy that have no effect.

@@ -132,7 +132,7 @@ pub(crate) struct UnpackedArchive {
     pub(crate) folder: TempDir,
     /// Notes for the report about the entries that were left out.
     pub(crate) notes: Vec<String>,
-    /// A note for each archive beside this one that cannot be opened.
+    /// A note for each archive beside this one that cannot be opened, and for each source file.
     pub(crate) unopened_neighbours: Vec<String>,
 }
 

@@ -115,7 +115,14 @@ pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<UnpackedArchive>
         unpacked.retain(|folder| has_code(folder.path()));
     }
     let only = unpacked.into_iter().exactly_one().ok();
-    Ok(only.map(|one| UnpackedArchive { unopened_neighbours: unopened_archive_notes(dir), ..one }))
+    let mut notes = unopened_archive_notes(dir);
+    // Moodle puts all files of a hand-in into one folder, where a loose file may be the newer one.
+    let files = walk::walk(dir, Path::new(""), SEARCHED_ENTRIES_MAX).unwrap_or_default().files;
+    let sources = files.iter().map(|(path, _)| path.to_string_lossy()).filter(|name| {
+        !has_sources && name.to_lowercase().ends_with(".rs") && !name.contains("._")
+    });
+    notes.extend(sources.map(|name| format!("{name}: ignored, because it is outside the archive")));
+    Ok(only.map(|one| UnpackedArchive { unopened_neighbours: notes, ..one }))
 }
 
 /// Returns a note for each archive in `dir` that cannot be opened. It may be unrelated, such as a

@@ -253,7 +253,7 @@ impl Submission {
         } else if let Some(archives) = explain_unused_archives(&self.root) {
             archives
         } else if names.is_empty() {
-            "it has no folders".to_owned()
+            "it contains no Rust files".to_owned()
         } else {
             format!("its folders are: {}", names[..names.len().min(10)].join(", "))
         };

@@ -179,16 +179,19 @@ fn an_archive_with_other_sources_is_a_conflict() {
     let notes = Submission::find(folder(&[new, ("new.7z", "")]).path()).unopened_archives;
     assert_eq!(notes, ["new.7z: ignored, because only zip and tar archives can be opened"]);
     // The only archive that can be opened may be the older one.
-    let both = folder(&[("new.7z", "")]);
+    let both = folder(&[("new.7z", ""), ("log.rs", ""), ("._log.rs", ""), ("report.pdf", "")]);
     let mut tar = tar::Builder::new(fs::File::create(both.path().join("old.tar")).expect("made"));
     tar.append_dir_all(".", folder(&[new]).path()).and_then(|()| tar.finish()).expect("packed");
     let old = unpack_inner_archive(both.path()).expect("it can be opened").expect("it has code");
-    assert_eq!(old.unopened_neighbours, notes);
+    assert_eq!(
+        old.unopened_neighbours,
+        [&notes[0], "log.rs: ignored, because it is outside the archive"]
+    );
 }
 
 #[test]
 fn a_refusal_lists_the_found_and_the_expected_folders() {
-    assert!(refusal_message(folder(&[]).path()).contains("it has no folders"));
+    assert!(refusal_message(folder(&[("a.pdf", "")]).path()).contains("it contains no Rust files"));
     let text = refusal_message(folder(&[("paper/raft.tex", "")]).path());
     assert!(text.contains("its folders are: paper") && text.contains("raft/src"), "{text}");
     let text = refusal_message(folder(&[("raft/log.rs", "")]).path());

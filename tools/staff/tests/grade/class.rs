@@ -84,7 +84,7 @@ const EXPECTED_GRADES: [(&str, f64, &str); 17] = [
     ("Lea", 0.0, "there is no src in raft"),
     ("Max", 0.0, "the folder Raft must be called raft"),
     ("Nia", 0.0, "several of its folders contain labs, so hand in only one of them: new, old"),
-    ("Oda", 0.0, "it has no folders"),
+    ("Oda", 0.0, "it contains no Rust files"),
     ("Pia", 0.0, "raft/src has no lib.rs"),
     ("Zoë", 20.0, COPIED_SOLUTION_WARNING),
 ];
