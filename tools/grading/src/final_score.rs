@@ -11,6 +11,8 @@ use crate::text::{format_days, format_points_with_noun, strip_control_characters
 pub(crate) struct FinalScore {
     /// The student's name, with a second identifier if a classmate has the same name.
     pub(crate) name: String,
+    /// The name of the graded file or folder. Empty if there is none.
+    pub(crate) file: String,
     /// The points from the tests, or `None` if nothing was graded.
     pub(crate) tests: Option<f64>,
     /// The number of late days. `granted` is how many of them staff have excused.
@@ -35,8 +37,10 @@ impl FinalScore {
                 days => format!(", {days} of them excused"),
             };
             let deducted = match self.points {
-                Some(_) => format!(": {} deducted", format_points_with_noun(self.late_points)),
-                None => String::new(),
+                Some(_) if self.reason.is_empty() => {
+                    format!(": {} deducted", format_points_with_noun(self.late_points))
+                }
+                _ => String::new(),
             };
             format!("{} late{excused}{deducted}.", format_days(self.late))
         });

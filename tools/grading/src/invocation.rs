@@ -205,7 +205,7 @@ impl<'a> Invocation<'a> {
         EarlierResults::find(None, &self.out).withdraw()?;
         // `lab grade-all` prints the warnings itself, and a student cannot act on them.
         if !options.tied && options.student_workspace.is_none() {
-            let has_penalty = self.policy.late_percent > 0.0;
+            let has_penalty = self.policy.late_percent > Some(0.0);
             print_warnings(&self.policy.warnings);
             print_warnings(&Vec::from_iter(has_penalty.then(|| LATE_PENALTY_UNUSED.to_owned())));
         }

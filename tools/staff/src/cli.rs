@@ -39,7 +39,7 @@ pub(crate) enum Command {
     /// Grade every submission in a folder, and write a summary table
     #[command(after_help = grading::BATCH_HELP)]
     GradeAll(grading::BatchOptions),
-    /// Override a student's points, with a reason
+    /// Override a student's points, choose an upload, or confirm an open question
     #[command(after_help = grading::ACCEPT_HELP)]
     GradeAccept(grading::AcceptOptions),
     /// Show which points differ between two gradings of a submission or a class, and why

@@ -34,7 +34,7 @@ pub fn main() -> ExitCode {
         cli::Command::Statistics(options) => statistics::run(&options),
         cli::Command::Grade(options) => grading::grade(&options),
         cli::Command::GradeAll(options) => grading::grade_all(&options),
-        cli::Command::GradeAccept(options) => grading::record_manual_points(&options),
+        cli::Command::GradeAccept(options) => grading::record_decision(&options),
         cli::Command::GradeCompare(options) => grading::compare(&options),
         cli::Command::GradeStep(options) => grading::run_grade_step(&options),
     };

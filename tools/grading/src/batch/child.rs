@@ -94,7 +94,7 @@ pub(super) async fn grade_submission(
     let mut child = match spawn_lab_grade(batch, submission, command, slot) {
         Ok(child) => child,
         Err(error) => {
-            return Outcome::NotGraded(format!("`lab grade` could not be started: {error}"));
+            return Outcome::NotGraded(format!("the grader could not be started: {error}"));
         }
     };
     // The child exits when this pipe closes, which also happens if this process dies.
@@ -161,17 +161,17 @@ fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcom
     let last = last_message(&log);
     let code = status.as_ref().ok().and_then(|status| u8::try_from(status.code()?).ok());
     Outcome::NotGraded(match (status, code, last) {
-        (Err(error), ..) => format!("cannot wait for `lab grade`: {error}"),
+        (Err(error), ..) => format!("cannot wait for the grader: {error}"),
         // The exit code `FAILED` means that the score is low, not that grading failed.
         (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Outcome::Graded,
-        (_, Some(PASSED | FAILED), _) => format!("`lab grade` left no complete {GRADE_JSON}"),
+        (_, Some(PASSED | FAILED), _) => format!("the grader left no complete {GRADE_JSON}"),
         // With these exit codes, that message explains what is wrong with the submission or the
         // machine.
         (_, Some(USAGE_ERROR | HARNESS_FAULT), Some(line)) => {
             line.trim_start_matches("error: ").to_owned()
         }
-        (Ok(status), _, Some(line)) => format!("`lab grade` exited with {status}: {line}"),
-        (Ok(status), _, None) => format!("`lab grade` exited with {status}"),
+        (Ok(status), _, Some(line)) => format!("the grader exited with {status}: {line}"),
+        (Ok(status), _, None) => format!("the grader exited with {status}"),
     })
 }
 

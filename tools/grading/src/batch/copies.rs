@@ -45,7 +45,7 @@ pub(super) fn suspected_copy_notes(rows: &[SubmissionRow]) -> Vec<Vec<String>> {
 /// Returns whether the class list or the platform says that one student handed in both.
 fn have_same_author(one: &SubmissionRow, other: &SubmissionRow) -> bool {
     let uploader = uploader_of(&one.name).filter(|user| !user.id.is_empty());
-    one.students.iter().any(|student| other.students.contains(student))
+    one.authors.iter().any(|student| other.authors.contains(student))
         || uploader.is_some() && uploader == uploader_of(&other.name)
 }
 

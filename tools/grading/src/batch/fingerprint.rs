@@ -5,6 +5,7 @@ use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, ErrorKind},
     path::{Path, PathBuf},
+    sync::OnceLock,
 };
 
 use anyhow::{Context, Result};
@@ -13,11 +14,17 @@ use sha2::{Digest, Sha256};
 use super::options::{Batch, Submission};
 use crate::{files::hex, scratch, student_files::StudentFileRules, submission::archive};
 
-/// Returns the version of the tests that `lab grade` records in a grade.
+/// Returns the version of the tests that `lab grade` records in a grade. It is computed once,
+/// because that reads the whole workspace.
 pub(super) fn current_version_of_tests() -> Result<String> {
+    static VERSION: OnceLock<String> = OnceLock::new();
+    if let Some(version) = VERSION.get() {
+        return Ok(version.clone());
+    }
     let workspace = handout::find_workspace_root()
         .context("the workspace has moved since `lab` was built; run this command inside it")?;
-    Ok(StudentFileRules::load().version_of_tests(&scratch::read_original_files(&workspace)?))
+    let files = scratch::read_original_files(&workspace)?;
+    Ok(VERSION.get_or_init(|| StudentFileRules::load().version_of_tests(&files)).clone())
 }
 
 /// Hashes everything besides the tests that determines the points: the submission's Rust files and
@@ -32,26 +39,26 @@ pub(super) fn hash_grading_inputs(batch: &Batch, submission: &Submission) -> io:
         hash_with_length_prefix(&mut hash, argument.as_bytes());
     }
     hash_with_length_prefix(&mut hash, &batch.rules);
-    finish_with_files(hash, submission)
+    finish_with_files(hash, &submission.place)
 }
 
-/// Hashes only the submission's files.
-pub(super) fn hash_submission(submission: &Submission) -> io::Result<String> {
-    finish_with_files(Sha256::new(), submission)
+/// Hashes only the files of a submission, or a loose file.
+pub(super) fn hash_upload(place: &Path) -> io::Result<String> {
+    finish_with_files(Sha256::new(), place)
 }
 
 /// Adds the submission's files to the hash, and returns it. File times are excluded, because a
 /// submission may be downloaded again.
-fn finish_with_files(mut hash: Sha256, submission: &Submission) -> io::Result<String> {
+fn finish_with_files(mut hash: Sha256, place: &Path) -> io::Result<String> {
     let mut files = Vec::new();
-    if submission.place.is_dir() {
-        collect_relevant_files(&submission.place, &mut files)?;
+    if place.is_dir() {
+        collect_relevant_files(place, &mut files)?;
         files.sort();
     } else {
-        files.push(submission.place.clone());
+        files.push(place.to_owned());
     }
     for file in files {
-        let name = file.strip_prefix(&submission.place).unwrap_or(&file);
+        let name = file.strip_prefix(place).unwrap_or(&file);
         hash_with_length_prefix(&mut hash, name.as_os_str().as_encoded_bytes());
         hash_file(&mut hash, &file)?;
     }

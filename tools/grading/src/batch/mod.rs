@@ -3,14 +3,14 @@
 //! | file | job |
 //! | --- | --- |
 //! | `options` | checks the command line, and finds the submissions |
-//! | `platform` | parses the names that learning platforms give to submissions |
+//! | `platform` | parses the names and the lateness of submissions on learning platforms |
 //! | `out_folder` | the names of the output files, the locks, and which files are ours |
 //! | `outdated`, `edits` | move outdated results and edited files to `OUT/outdated` |
 //! | `merge` | copies the results from other machines |
 //! | `fingerprint` | detects whether a submission has changed since it was graded |
 //! | `workers`, `slot`, `child` | grade in parallel, each in its own build folder and process |
 //! | `class` | the students, their late days and corrections |
-//! | `questions` | the doubts that staff must settle, and the step that closes each |
+//! | `questions` | the doubts that staff must settle, and the steps that close them |
 //! | `row`, `columns`, `table` | a submission's figures, the tables' columns, and their formats |
 //! | `results`, `page` | write `summary.csv`, `grades.xlsx`, `grades.csv` and `index.html` |
 //! | `student_pages` | writes each student's page, with the final points |
@@ -44,7 +44,7 @@ mod workers;
 
 use std::{ffi::OsString, io, path::PathBuf};
 
-pub use class::{ACCEPT_HELP, AcceptOptions, record_manual_points};
+pub use class::{ACCEPT_HELP, AcceptOptions, record_decision};
 use handout::Lab;
 pub use options::{HELP, Options};
 
@@ -80,9 +80,8 @@ fn grade_all_with_command(
     command: &[OsString],
     earlier: Option<PathBuf>,
 ) -> io::Result<u8> {
-    options::Batch::new(options).map_or_else(report_usage_error, |mut batch| {
+    options::Batch::new(options).map_or_else(report_usage_error, |batch| {
         outdated::move_outdated_results(&batch, !options.merge.is_empty())?;
-        batch.review_decisions()?;
         merge::merge(&batch, &options.merge)?;
         create_runtime()?.block_on(workers::grade_remaining_submissions(&batch, command, earlier))
     })

@@ -14,10 +14,10 @@ use run_protocol::shell::quote_path;
 use toml_edit::{DocumentMut, Item, visit::Visit};
 
 use super::{
-    class::{Class, DecisionHistory},
+    class::{Class, GradedAssignment, Upload},
     edits::TABLE_HASHES,
     fingerprint,
-    out_folder::{self, DECISION_HISTORY, GRADED_FOLDER, OVERVIEW, STUDENT_TABLES, SUMMARY_CSV},
+    out_folder::{self, GRADED_FOLDER, OVERVIEW, STUDENT_TABLES, SUMMARY_CSV},
     platform::uploader_of,
 };
 use crate::{
@@ -45,8 +45,8 @@ submission again, remove its folder in OUT/graded.
   OUT/summary.csv     one row per submission, with the points from the tests
   OUT/index.html      the overview, with the open questions and, with --class, the final points
   OUT/grades.xlsx     with --class: one row per student, with late days and corrections
-  OUT/grades.csv      the same table as CSV; grades-for-import.csv has only the rows with points
-                      that no open question may have lowered
+  OUT/grades.csv      the same table as CSV; grades-for-import.csv has only the students who have
+                      no open question
   OUT/student-pages/  with --class: the pages of team members and of students without a report
   OUT/outdated/       earlier results that are no longer current, and files that you have edited
 
@@ -83,8 +83,8 @@ pub struct Options {
     #[arg(long, value_name = "N")]
     pub(super) jobs: Option<NonZeroUsize>,
     /// The class list as CSV. It needs a column with the heading name, number or e-mail, and may
-    /// have the columns submission, late days, extension, points and reason. A heading such as
-    /// `late days (3A)` ties a column to one assignment
+    /// have the columns submission, late days, extension, points, reason and checked. A heading such
+    /// as `late days (3A)` ties a column to one assignment
     #[arg(long, value_name = "FILE")]
     pub(super) class: Option<PathBuf>,
     /// Grade only every K-th submission, starting with the I-th
@@ -171,8 +171,8 @@ pub(super) struct Batch {
     pub(super) loose_files: Vec<String>,
     /// The names of the graded labs or parts. Empty if each submission decides.
     pub(super) assignment: String,
-    /// The sentence that shows how to run `lab grade-accept` for this class list and assignment.
-    pub(super) accept_hint: String,
+    /// The assignment as staff have named it, or `None` if each submission decides.
+    pub(super) lab: Option<String>,
     /// The version of the tests that a current grade has.
     pub(super) tests_version: String,
     pub(super) out: PathBuf,
@@ -219,16 +219,26 @@ impl Batch {
         if !options.allow_missing_sandbox {
             reject_exposed_paths(private_paths(options, &submissions))?;
         }
-        let loose: Vec<&str> = loose_files.iter().map(String::as_str).collect();
-        let names: Vec<&str> = submissions.iter().map(|one| one.name.as_str()).collect();
-        let is_assignment = |name: &str| scope.is_graded(name);
-        let read_class =
-            |file: &Path| Class::read(file, &names, &loose, policy.late_percent, &is_assignment);
+        let listed =
+            if options.lab.is_empty() { source.listed_labs()? } else { options.lab.clone() };
+        let lab = (!listed.is_empty()).then(|| listed.join(",").replace(' ', ""));
+        let read_class = |file: &Path| {
+            let assignment = GradedAssignment {
+                id: scope.assignment.unambiguous_names().join(","),
+                lab: lab.clone(),
+                accept_command: accept_command(file)?,
+                late_percent: policy.late_percent,
+            };
+            let uploads = [
+                submissions.iter().map(|one| read_upload(&one.name, &one.place)).collect(),
+                loose_files.iter().map(|name| read_upload(name, &folder.join(name))).collect(),
+            ];
+            Class::read(file, uploads, assignment, &|name| scope.is_graded(name))
+        };
         let class = options.class.as_deref().map(read_class).transpose()?;
         if let Some(class) = &class {
             let pages = class.separate_pages().iter().map(String::as_str);
-            let files = pages.chain(STUDENT_TABLES).chain([DECISION_HISTORY]);
-            out_folder::reject_foreign_files(&out, files)?;
+            out_folder::reject_foreign_files(&out, pages.chain(STUDENT_TABLES))?;
         }
         let shard = options.shard.file_name();
         let jobs = options.jobs.map_or_else(cpu_core_count, NonZeroUsize::get);
@@ -244,7 +254,7 @@ impl Batch {
             submissions,
             loose_files,
             assignment: scope.assignment.join_names(", "),
-            accept_hint: accept_hint(options, &source.listed_labs()?),
+            lab,
             tests_version,
             out,
             jobs,
@@ -252,7 +262,7 @@ impl Batch {
             allow_missing_sandbox: options.allow_missing_sandbox,
             rules,
             has_hidden_seeds,
-            late_percent: policy.late_percent,
+            late_percent: policy.late_percent.unwrap_or_default(),
             class,
             cache,
             _lock: lock,
@@ -270,19 +280,6 @@ impl Batch {
         let replace =
             if self.has_hidden_seeds { files::replace_with_private_file } else { files::replace };
         replace(file, bytes)
-    }
-
-    /// Finds the uploads and changes that are newer than the decisions in the class list.
-    pub(super) fn review_decisions(&mut self) -> io::Result<()> {
-        let Some(class) = &mut self.class else { return Ok(()) };
-        // A submission that cannot be read is reported when it is graded.
-        let hash = |one| fingerprint::hash_submission(one).unwrap_or_default();
-        let uploads: Vec<_> = self.submissions.iter().map(|one| (&*one.name, hash(one))).collect();
-        let _lock = out_folder::lock_shared_files(&self.out)?;
-        let file = self.out.join(DECISION_HISTORY);
-        let mut history: DecisionHistory = read_report(&file, "").unwrap_or_default();
-        class.review_decisions(&mut history, &uploads);
-        files::replace(&file, &serde_json::to_vec(&history)?)
     }
 }
 
@@ -305,20 +302,19 @@ fn private_paths<'a>(
     all.map(|(argument, path)| (argument, path.as_path()))
 }
 
-/// Returns the sentence that shows how to set points. `listed` are the policy's labs.
-fn accept_hint(options: &Options, listed: &[String]) -> String {
-    let names = if options.lab.is_empty() { listed } else { &options.lab };
-    let lab = if names.is_empty() { "LAB".to_owned() } else { names.join(",").replace(' ', "") };
-    let list = options.class.as_deref().map_or_else(|| "FILE".into(), quote_path);
-    let missing = if options.class.is_none() || names.is_empty() {
-        " with the same --class and --lab"
-    } else {
-        ""
-    };
-    format!(
-        "to set or keep a student's points, run `lab grade-accept --class {list} --lab {lab} \
-         STUDENT POINTS REASON`, and repeat `lab grade-all`{missing}"
-    )
+/// Returns the start of a command that runs `lab grade-accept` on a class list from any folder.
+fn accept_command(list: &Path) -> io::Result<String> {
+    let [program, list] = [env::current_exe()?, std::path::absolute(list)?];
+    Ok(format!("{} grade-accept --class={}", quote_path(&program), quote_path(&list)))
+}
+
+/// Describes a submission or a loose file. One that cannot be read is reported when it is graded.
+fn read_upload(name: &str, place: &Path) -> Upload {
+    Upload {
+        name: name.to_owned(),
+        file: place.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+        hash: fingerprint::hash_upload(place).unwrap_or_default(),
+    }
 }
 
 /// Returns the bytes of the policy in the file `path` and of the hidden seeds, and whether there

@@ -9,8 +9,7 @@ use std::{
 use anyhow::{Context, Result, bail};
 
 use super::{
-    class::DecisionHistory,
-    edits::{TABLE_HASHES, TableHashes},
+    edits::{TABLE_HASHES, TableHashes, read_table_hashes},
     options::BatchShare,
     page::is_overview,
 };
@@ -27,12 +26,11 @@ pub(super) const OVERVIEW: &str = "index.html";
 /// The tables with one row per student: a workbook, the same table as CSV, and the rows that can be
 /// imported.
 pub(super) const STUDENT_TABLES: [&str; 3] = ["grades.xlsx", "grades.csv", "grades-for-import.csv"];
-/// The file that stores the [`DecisionHistory`].
-pub(super) const DECISION_HISTORY: &str = ".override-history.json";
 /// The start of the name of a shard's lock file, which continues as in `1-of-4`.
 const SHARD_LOCK_PREFIX: &str = ".lock-";
 
-/// Returns whether the contents of an output file show that `lab grade-all` has written it.
+/// Returns whether `lab grade-all` has written an output file. A table with a recorded hash is ours
+/// however a spreadsheet has saved it since. Any other file is recognised by its contents.
 pub(super) fn is_our_file(file: &Path) -> bool {
     let text = || fs::read_to_string(file).unwrap_or_default();
     let has_headings = |start| text().trim_start_matches('\u{feff}').starts_with(start);
@@ -43,9 +41,11 @@ pub(super) fn is_our_file(file: &Path) -> bool {
         {
             true
         }
+        name if file.parent().is_some_and(|out| read_table_hashes(out).contains_key(name)) => {
+            file.exists()
+        }
         SUMMARY_CSV => has_headings("submission,state,build,points,"),
         OVERVIEW => is_overview(&text()),
-        DECISION_HISTORY => read_report::<DecisionHistory>(file, "").is_ok(),
         TABLE_HASHES => read_report::<TableHashes>(file, "").is_ok(),
         name if name == table || name == import => {
             has_headings("name,number,e-mail,submission,state,points,")

@@ -3,11 +3,11 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{
-    class::{Class, HandIn, StudentRecord},
+    class::{Class, StudentRecord},
     columns,
     out_folder::STUDENT_TABLES,
     outliers,
-    questions::{LISTED_NAMES_MAX, Notice, describe_missing_imports, notices},
+    questions::{Action, LISTED_NAMES_MAX, Notice, Question, describe_missing_imports, notices},
     results::describe_progress,
     row::{State, SubmissionRow, count_in_state, graded_rows},
     table::{Cell, Table, text_cell},
@@ -28,8 +28,8 @@ const NEEDS_DECISION_STYLE: &str = "needs-decision";
 pub(super) struct Overview<'a> {
     /// The names of the graded labs or parts. Empty if each submission decides.
     pub(super) assignment: &'a str,
-    /// The sentence that shows how to run `lab grade-accept`.
-    pub(super) accept_hint: &'a str,
+    /// The assignment as staff have named it, if they have.
+    pub(super) lab: Option<&'a str>,
     pub(super) rows: &'a [SubmissionRow],
     pub(super) class: Option<&'a Class>,
     /// The record of each student. Empty if there is no class list.
@@ -59,9 +59,9 @@ impl Overview<'_> {
                 body {
                     h1 { (title) }
                     p { "Submissions: " (describe_progress(rows)) ", " (count_in_state(rows, State::NotYetGraded)) " not yet" }
-                    @if !warnings.is_empty() { h2 { "Warnings" } (render_list(warnings)) }
+                    @if !warnings.is_empty() { h2 { "Warnings" } ul { @for text in warnings { li { (render_code_spans(text)) } } } }
                     (self.render_open_questions())
-                    (render_notice("files that are not graded, because they are neither folders nor archives", self.loose_files, None))
+                    (render_section("files that are not graded, because they are neither folders nor archives", self.loose_files.len(), &render_list(self.loose_files)))
                     @if let Some(class) = class {
                         (render_students(records))
                         details { summary { "Submissions, with the points from the tests" } (submissions) }
@@ -81,15 +81,17 @@ impl Overview<'_> {
 
     /// Renders the notices, unless there are none.
     fn render_open_questions(&self) -> Markup {
-        let notices = notices(self.rows, self.records);
-        let hints =
-            describe_missing_imports(self.records).into_iter().chain([self.accept_hint.to_owned()]);
+        let notices = notices(self.rows, self.records, self.lab);
         html! {
             @if !notices.is_empty() {
                 h2 { "Open questions" }
-                @for hint in hints { p.advice { (strip_control_characters(&hint)) } }
-                @for Notice { topic, items } in &notices {
-                    (render_notice(topic.heading(), items, Some(topic.closing_step())))
+                @if let Some(missing) = describe_missing_imports(self.records) { p.advice { (strip_control_characters(&missing)) } }
+                p.advice { "Take one step for each question, and then grade the class again." }
+                @for Notice { topic, items, advice } in &notices {
+                    (render_section(topic.heading(), items.len(), &html! {
+                        p.advice.fix { "Fix: " (render_code_spans(advice)) "." }
+                        ul { @for item in items { (render_question(item)) } }
+                    }))
                 }
             }
         }
@@ -127,15 +129,34 @@ fn render_list(items: &[String]) -> Markup {
     html! { ul { @for item in items { li { (strip_control_characters(item)) } } } }
 }
 
-/// Renders a list with a heading and the step that settles its items, unless it is empty.
-fn render_notice(heading: &str, items: &[String], step: Option<&str>) -> Markup {
-    let body = html! { (render_list(items)) @if let Some(step) = step { p.advice { "Fix: " (step) "." } } };
+/// Renders a message of ours, in which backticks enclose code.
+fn render_code_spans(text: &str) -> Markup {
+    html! { @for (index, piece) in strip_control_characters(text).split('`').enumerate() {
+        @if index % 2 == 1 { code { (piece) } } @else { (piece) }
+    } }
+}
+
+/// Renders an item of a notice, with its steps. The commands of a step are copied together.
+fn render_question(question: &Question) -> Markup {
+    html! { li { (strip_control_characters(&question.detail)) @for step in &question.steps { div.step {
+        p.advice { (strip_control_characters(&step.purpose)) ":" }
+        div.commands { @for action in &step.actions { @if let Action::Run(command) = action {
+            pre { (strip_control_characters(command)) }
+        } } }
+        @for action in &step.actions { @if let Action::Enter { student, heading, text } = action {
+            p { "In the row of " (strip_control_characters(student)) ", enter " code { (strip_control_characters(text)) } " under " code { (heading) } "." }
+        } }
+    } } } }
+}
+
+/// Renders a list of `count` items below a heading, unless it is empty.
+fn render_section(heading: &str, count: usize, body: &Markup) -> Markup {
     html! {
         // Collapse a long list, because it would push the rest of the page out of view.
-        @if items.len() > LISTED_NAMES_MAX {
-            details { summary { (heading) ": " (items.len()) } (body) }
-        } @else if !items.is_empty() {
-            h3 { (heading) ": " (items.len()) } (body)
+        @if count > LISTED_NAMES_MAX {
+            details { summary { (heading) ": " (count) } (body) }
+        } @else if count > 0 {
+            h3 { (heading) ": " (count) } (body)
         }
     }
 }
@@ -147,13 +168,7 @@ fn render_filter() -> Markup {
 
 /// Renders the main table, with the final points of each student.
 fn render_students(records: &[StudentRecord<'_>]) -> Markup {
-    let style = |index: usize| match (&records[index], records[index].hand_in()) {
-        (record, _) if record.can_be_imported() => None,
-        (record, _) if record.is_held_back() => Some(NEEDS_DECISION_STYLE),
-        (_, HandIn::One(_, row)) => row_style(row.state),
-        (_, HandIn::Nothing) => row_style(State::NotYetGraded),
-        (_, HandIn::NotFound | HandIn::LooseFiles | HandIn::Several) => Some(NEEDS_DECISION_STYLE),
-    };
+    let style = |index: usize| (!records[index].can_be_imported()).then_some(NEEDS_DECISION_STYLE);
     let [workbook, ..] = STUDENT_TABLES;
     html! {
         h2 { "Students" }
@@ -193,7 +208,7 @@ fn render_histogram(shares: Vec<f64>, owners: &str) -> Markup {
             h2 { "Distribution of points" }
             p { "The median score is " (middle) ". A quarter of the " (owners) " score " (low) " or less, and a quarter " (high) " or more." }
             ul.bars { @for (bar, count) in bars.into_iter().enumerate() {
-                li { (bar * 100 / HISTOGRAM_BARS) " to " ((bar + 1) * 100 / HISTOGRAM_BARS) " %" span style={ "width: " (count * 300 / most) "px" } {} (count) }
+                li { span.range { (bar * 100 / HISTOGRAM_BARS) " to " ((bar + 1) * 100 / HISTOGRAM_BARS) " %" } span.bar style={ "width: " (count * 300 / most) "px" } {} (count) }
             } }
         }
     }

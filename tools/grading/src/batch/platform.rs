@@ -1,4 +1,5 @@
-//! Parses the names that learning platforms give to downloaded submissions.
+//! Parses the names that learning platforms give to downloaded submissions, and the lateness in
+//! their exports.
 //!
 //! | platform | name |
 //! | --- | --- |
@@ -11,7 +12,14 @@
 //! original name of a file that is uploaded again. For a link or a text, `link.html` or `text.html`
 //! takes the place of `FILE_original`.
 
+use std::ops::RangeInclusive;
+
+use itertools::Itertools;
+
 use crate::text::is_digits;
+
+/// The possible late days of an upload that a platform marks as late without saying how late.
+pub(super) const UNKNOWN_LATE_DAYS: RangeInclusive<u32> = 1..=u32::MAX;
 
 /// A platform that names a submission after the user who uploaded it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -86,6 +94,24 @@ pub(super) fn is_marked_late(name: &str) -> bool {
         |rest: &str| ["LATE_", "_LATE_", "_late_"].iter().any(|mark| rest.starts_with(mark));
     let user = uploader_of(name).filter(|user| user.platform == Platform::Canvas);
     user.and_then(|user| name.strip_prefix(user.name)).is_some_and(is_mark)
+}
+
+/// Returns the numbers of late days that agree with Moodle's `status`, such as `2 days 3 hours late`,
+/// or with Gradescope's `lateness`, such as `51:00:00`. A course may count a started day or not.
+pub(super) fn parse_late_days(status: &str, lateness: &str) -> Option<RangeInclusive<u32>> {
+    let status = status.to_lowercase();
+    let words = status.split([' ', '-']).collect_vec();
+    let whole_days: Option<u16> = if let Some(end) = words.iter().position(|word| *word == "late") {
+        let mut amounts = words[..end].iter().tuple_windows().filter(|(one, _)| is_digits(one));
+        amounts
+            .next()
+            .and_then(|(n, unit)| if unit.starts_with("day") { n.parse().ok() } else { Some(0) })
+    } else if lateness.contains(|digit| ('1'..='9').contains(&digit)) {
+        lateness.split_once(':').and_then(|(hours, _)| Some(hours.parse::<u16>().ok()? / 24))
+    } else {
+        return lateness.contains('0').then_some(0..=0);
+    };
+    Some(whole_days.map(u32::from).map_or(UNKNOWN_LATE_DAYS, |days| days.max(1)..=days + 1))
 }
 
 /// Returns the start of a name from Blackboard, which ends with the username.

@@ -13,6 +13,7 @@ pub(super) const LISTED_NAMES_MAX: usize = 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Topic {
     UnreadEntry,
+    EntryWithoutAssignment,
     GradingFailed,
     PossibleMachineFault,
     NotYetGraded,
@@ -22,13 +23,14 @@ pub(super) enum Topic {
     NothingToGrade,
     UnopenedArchive,
     SeveralSubmissions,
-    UploadWithoutCode,
     UncountedUpload,
+    LooseSources,
     NoStudent,
-    OutdatedOverride,
-    EntryWithoutAssignment,
+    OverrideWithoutTests,
+    OverrideBelowTests,
     AboveMaximum,
     MarkedAsLate,
+    ContradictedLateDays,
     LateDaysAreFree,
 }
 
@@ -36,131 +38,139 @@ impl Topic {
     /// Returns the heading of the topic's notice.
     pub(super) fn heading(self) -> &'static str {
         match self {
-            Self::UnreadEntry => "entries that look like points or late days, but do not count",
+            Self::UnreadEntry => "entries in the class list that do not count",
+            Self::EntryWithoutAssignment => "entries without an assignment count in every one",
             Self::GradingFailed => "grading failed",
             Self::PossibleMachineFault => "points that the machine may have cost",
             Self::NotYetGraded => "not graded yet",
             Self::NothingHandedIn => "nothing handed in",
             Self::LooseFiles => "handed in neither a folder nor an archive",
-            Self::SubmissionNotFound => "the column `submission` names no folder or archive",
+            Self::SubmissionNotFound => "the chosen submission does not exist",
             Self::NothingToGrade => "nothing to grade",
-            Self::UnopenedArchive => "an archive beside the graded code cannot be opened",
+            Self::UnopenedArchive => "an archive or a source file in the submission is ignored",
             Self::SeveralSubmissions => "handed in more than once",
-            Self::UploadWithoutCode => "several uploads, of which only one can be graded",
             Self::UncountedUpload => "uploads that may be the student's, but do not count",
+            Self::LooseSources => "loose source files beside the graded submission",
             Self::NoStudent => "submissions without a student",
-            Self::OutdatedOverride => "the submission has changed since its points were overridden",
-            Self::EntryWithoutAssignment => "entries without an assignment count in every one",
+            Self::OverrideWithoutTests => "overridden points beside an upload that was not graded",
+            Self::OverrideBelowTests => "overridden points below those from the tests",
             Self::AboveMaximum => "more points than the maximum",
             Self::MarkedAsLate => "marked as late by the platform, but no late days in the list",
-            Self::LateDaysAreFree => "late days cost nothing, because the policy has no penalty",
+            Self::ContradictedLateDays => "late days that contradict the platform's",
+            Self::LateDaysAreFree => "late days cost nothing, because the policy sets no penalty",
         }
     }
 
-    /// Returns the steps that close a question, including one for staff who want no change.
-    pub(super) fn closing_step(self) -> &'static str {
+    /// Says how to remove the cause of a question. `LAB` stands for the assignment.
+    fn advice(self) -> &'static str {
         match self {
             Self::UnreadEntry => {
-                "name exactly what --lab names in the heading, as in `late days (3A)`; to ignore \
-                 the column, give it a heading such as `notes`"
-            }
-            Self::GradingFailed | Self::PossibleMachineFault => {
-                "remove the cause and repeat this command; if the code is at fault, set the points \
-                 with `lab grade-accept`"
-            }
-            Self::NotYetGraded => "let grading finish, or repeat this command without --shard",
-            Self::NothingHandedIn => {
-                "add the submission to the folder, or give 0 points with `lab grade-accept`"
-            }
-            Self::LooseFiles | Self::NothingToGrade => {
-                "repack the submission, or set the points with `lab grade-accept`"
-            }
-            Self::SubmissionNotFound => "correct the cell, or empty it",
-            Self::UnopenedArchive => {
-                "replace the submission with the code that should count, or keep the points with \
-                 `lab grade-accept`"
-            }
-            Self::SeveralSubmissions | Self::UploadWithoutCode => {
-                "enter the file that should count in the class list's column `submission`"
-            }
-            Self::UncountedUpload => {
-                "enter the file that should count in the student's own cell `submission`, also for \
-                 a team; to leave the cell as it is, keep the points with `lab grade-accept` and a \
-                 new reason"
-            }
-            Self::NoStudent => {
-                "enter the file in its student's cell `submission`, or move it out of the folder"
-            }
-            Self::OutdatedOverride => {
-                "empty the student's cell `points`, or keep the points by repeating `lab \
-                 grade-accept` with a new reason"
+                "to count a column, give it a heading such as `late days (LAB)`, or move its \
+                 entries to the column with that heading; to ignore it, call it `notes`"
             }
             Self::EntryWithoutAssignment => {
-                "name the assignment in the heading, as in `points (3A)` or `late days (3A)`"
+                "add the assignment to the column's heading: `(LAB)` if the entries are for this \
+                 one, or else the assignment that they are left over from"
             }
-            Self::AboveMaximum => {
-                "correct the points, or keep them by repeating `lab grade-accept` with a new reason"
+            Self::GradingFailed | Self::PossibleMachineFault => "remove the cause, and grade again",
+            Self::NotYetGraded => "let grading finish, or grade again without --shard",
+            Self::NothingHandedIn => "add the submission to the folder",
+            Self::LooseFiles | Self::NothingToGrade => "repack the submission",
+            Self::SubmissionNotFound => "correct the student's cell `submission`, or empty it",
+            Self::UnopenedArchive | Self::LooseSources => {
+                "replace the student's files with the code that should count"
             }
-            Self::MarkedAsLate => {
-                "enter the late days in the class list; to excuse them, enter them as extension too"
+            Self::SeveralSubmissions | Self::UncountedUpload => {
+                "choose the upload that should count, or move the others out of the folder"
+            }
+            Self::NoStudent => {
+                "enter the name in its student's cell `submission`, or move it out of the folder"
+            }
+            Self::OverrideWithoutTests | Self::OverrideBelowTests | Self::AboveMaximum => {
+                "correct the student's cell `points`, or empty it to use the tests"
+            }
+            Self::MarkedAsLate | Self::ContradictedLateDays => {
+                "enter the days in the column `late days (LAB)`; if lateness costs nothing, write \
+                 `percent = 0` under `[late]` in the policy"
             }
             Self::LateDaysAreFree => {
-                "set `percent` under [late] in the policy, or enter the days as extension too"
+                "write the penalty per day under `[late]` in the policy, or `percent = 0` for none"
             }
         }
     }
 }
 
-/// A doubt about one student or submission.
-#[derive(Clone, Debug)]
+/// A doubt about one student or submission. It keeps the student out of the import file.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Question {
     pub(super) topic: Topic,
     /// The files or entries that the question is about. May be empty.
     pub(super) detail: String,
-    /// Whether the student may deserve more points, so that the present ones are not imported.
-    pub(super) may_have_cost_points: bool,
+    /// The edits of the class list that are on offer. Each of them closes the question.
+    pub(super) steps: Vec<Step>,
+}
+
+/// An edit of the class list that closes a question.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Step {
+    /// What staff decide by taking the step, as in `to give 0 points`.
+    pub(super) purpose: String,
+    pub(super) actions: Vec<Action>,
+}
+
+/// A part of a [`Step`].
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Action {
+    /// Run this shell command.
+    Run(String),
+    /// Enter `text` in the row of `student`, under `heading`.
+    Enter { student: String, heading: String, text: String },
 }
 
 impl Question {
-    /// Creates a question that has cost no points.
+    /// Creates a question without steps.
     pub(super) fn new(topic: Topic, detail: impl Into<String>) -> Self {
-        Self { topic, detail: detail.into(), may_have_cost_points: false }
-    }
-
-    /// Marks the question as one that may have cost points, if `condition` holds.
-    pub(super) fn costly_if(self, condition: bool) -> Self {
-        Self { may_have_cost_points: condition, ..self }
+        Self { topic, detail: detail.into(), steps: Vec::new() }
     }
 
     /// Formats the question as an item of a notice. `name` is the student or the submission.
-    fn to_item(&self, name: &str) -> (Topic, String) {
+    fn to_item(&self, name: &str) -> Self {
         let detail = &self.detail;
-        (self.topic, if detail.is_empty() { name.to_owned() } else { format!("{name} ({detail})") })
+        let detail = if detail.is_empty() { name.to_owned() } else { format!("{name} ({detail})") };
+        Self { detail, ..self.clone() }
     }
 }
 
 /// The open questions of one topic.
 pub(super) struct Notice {
     pub(super) topic: Topic,
-    pub(super) items: Vec<String>,
+    /// The questions. The detail of each begins with the name of its student or submission.
+    pub(super) items: Vec<Question>,
+    /// How to remove the cause, with code between backticks.
+    pub(super) advice: String,
 }
 
 impl Notice {
     /// Formats the notice as two lines for the terminal.
     pub(super) fn to_text(&self) -> String {
-        let (topic, items) = (self.topic, list_first_items(&self.items));
-        format!("{}: {items}\n  fix: {}", topic.heading(), topic.closing_step())
+        let items = list_first_items(&self.items.iter().map(|one| &one.detail).collect_vec());
+        format!("{}: {items}\n  fix: {}", self.topic.heading(), self.advice)
     }
 }
 
-fn list_first_items(items: &[String]) -> String {
+fn list_first_items(items: &[&String]) -> String {
     let more = items.len().saturating_sub(LISTED_NAMES_MAX);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     items.iter().take(LISTED_NAMES_MAX).join("; ") + &more
 }
 
 /// Groups the questions of the students, and of the submissions that have no student, by topic.
-pub(super) fn notices(rows: &[SubmissionRow], records: &[StudentRecord<'_>]) -> Vec<Notice> {
+/// `lab` is the assignment as staff have named it, if they have.
+pub(super) fn notices(
+    rows: &[SubmissionRow],
+    records: &[StudentRecord<'_>],
+    lab: Option<&str>,
+) -> Vec<Notice> {
     let mut items = Vec::new();
     for record in records {
         items.extend(record.questions.iter().map(|one| one.to_item(&record.name_in(one.topic))));
@@ -168,19 +178,22 @@ pub(super) fn notices(rows: &[SubmissionRow], records: &[StudentRecord<'_>]) -> 
     for row in rows.iter().filter(|row| row.students.is_empty()) {
         items.extend(row.open_questions().iter().map(|one| one.to_item(&row.name)));
     }
-    let groups = items.into_iter().unique().into_group_map().into_iter().sorted();
-    groups.map(|(topic, items)| Notice { topic, items }).collect()
+    let groups = items.into_iter().unique().into_group_map_by(|item| item.topic);
+    let notice = |(topic, items): (Topic, _)| {
+        let advice = match (topic.advice(), lab) {
+            (advice, None) if advice.contains("LAB") => format!("{advice}; LAB must match --lab"),
+            (advice, lab) => advice.replace("LAB", lab.unwrap_or_default()),
+        };
+        Notice { topic, items, advice }
+    };
+    groups.into_iter().map(notice).sorted_by_key(|notice| notice.topic).collect()
 }
 
 /// Says which students the import file leaves out. Returns `None` if it has all of them.
 pub(super) fn describe_missing_imports(records: &[StudentRecord<'_>]) -> Option<String> {
     let missing = records.iter().filter(|record| !record.can_be_imported());
-    let (missing, [.., file]) =
-        (missing.map(|record| record.score.name.clone()).collect_vec(), STUDENT_TABLES);
-    (!missing.is_empty()).then(|| {
-        format!(
-            "left out of {file} until their questions are closed: {}",
-            list_first_items(&missing)
-        )
-    })
+    let names = list_first_items(&missing.map(|record| &record.score.name).collect_vec());
+    let [.., file] = STUDENT_TABLES;
+    (!names.is_empty())
+        .then(|| format!("left out of {file} until their questions are closed: {names}"))
 }

@@ -7,7 +7,7 @@ use runner::output::{print_line, print_note};
 
 use super::{
     columns,
-    edits::{TABLE_HASHES, read_table_hashes, with_hash},
+    edits::{TABLE_HASHES, TableHashes, with_hash},
     options::Batch,
     out_folder::{OVERVIEW, STUDENT_TABLES, SUMMARY_CSV, lock_shared_files},
     outdated::move_edited_tables,
@@ -84,25 +84,27 @@ fn write(batch: &Batch, rows: &[SubmissionRow], only: Option<usize>) -> io::Resu
     let save = |name: &str, bytes: &[u8]| batch.write_staff_file(&batch.out.join(name), bytes);
     // Staff may edit a table while the class is being graded.
     move_edited_tables(batch)?;
-    let mut hashes = read_table_hashes(&batch.out);
+    let mut hashes = TableHashes::new();
     for (name, bytes) in tables {
         save(name, &bytes)?;
         hashes.insert(name.to_owned(), hash(bytes));
     }
     save(TABLE_HASHES, &serde_json::to_vec(&hashes)?)?;
-    let (Batch { assignment, accept_hint, loose_files, .. }, warnings) =
-        (batch, &warnings_for_staff(batch, rows));
-    let overview =
-        Overview { assignment, accept_hint, rows, class, records, loose_files, warnings };
+    let (Batch { assignment, loose_files, .. }, lab) = (batch, batch.lab.as_deref());
+    let warnings = &warnings_for_staff(batch, rows);
+    let overview = Overview { assignment, lab, rows, class, records, loose_files, warnings };
     save(OVERVIEW, &with_hash(overview.render().as_bytes()))
 }
 
 /// Prints the notices, and the students who are missing from the import file because of them.
 fn print_open_questions(batch: &Batch, rows: &[SubmissionRow]) {
     let records = batch.class.as_ref().map(|class| class.student_records(rows)).unwrap_or_default();
-    let mut lines = notices(rows, &records).iter().map(Notice::to_text).collect_vec();
-    if !lines.is_empty() {
-        lines.push(batch.accept_hint.clone());
+    let notices = notices(rows, &records, batch.lab.as_deref());
+    let mut lines = notices.iter().map(Notice::to_text).collect_vec();
+    if notices.iter().flat_map(|notice| &notice.items).any(|item| !item.steps.is_empty()) {
+        lines.push(format!(
+            "{OVERVIEW} has the steps that choose an upload, give points or confirm"
+        ));
     }
     lines.extend(describe_missing_imports(&records));
     lines.iter().for_each(|line| print_note(&strip_control_characters(line)));

@@ -59,10 +59,12 @@ pub(super) struct SubmissionRow {
     pub(super) totals: Totals,
     /// The indexes of the submission's students in the class list.
     pub(super) students: Vec<usize>,
+    /// Like `students`, but also if staff have chosen another of their submissions.
+    pub(super) authors: Vec<usize>,
     /// Why the submission has no student, if there is a class list and it has none.
     unmatched_reason: Option<String>,
-    /// Whether staff have overridden the points of all its students, for its present files.
-    is_overridden: bool,
+    /// Whether staff have confirmed that a failed or doubtful grading need not be repeated.
+    is_settled: bool,
 }
 
 impl SubmissionRow {
@@ -78,7 +80,8 @@ impl SubmissionRow {
         Self {
             students: class.students_of(index).to_vec(),
             unmatched_reason: class.unmatched_reason(index).map(str::to_owned),
-            is_overridden: class.is_overridden(index),
+            authors: class.authors_of(index).to_vec(),
+            is_settled: class.is_settled(index, &row),
             ..row
         }
     }
@@ -112,23 +115,20 @@ impl SubmissionRow {
     }
 
     /// Returns whether the submission counts, and has no report or one that may be replaced by a
-    /// better one. Overridden points do not depend on the machine's possible faults.
+    /// better one.
     pub(super) fn needs_grading(&self) -> bool {
-        let is_done = is_final(&self.grade) || self.is_finished() && self.is_overridden;
+        let is_done = is_final(&self.grade) || self.is_finished() && self.is_settled;
         self.state != State::Superseded && !is_done
     }
 
     /// Returns whether somebody's points still depend on grading the submission again.
     pub(super) fn is_pending(&self) -> bool {
-        !self.is_overridden && (self.state == State::GradingFailed || self.needs_grading())
+        !self.is_settled && (self.state == State::GradingFailed || self.needs_grading())
     }
 
     /// Returns the open questions about the submission, which are those of each of its students.
     pub(super) fn open_questions(&self) -> Vec<Question> {
-        let lost_points = self.totals.points < self.totals.points_max;
-        let first = |topic, texts: &[String]| {
-            texts.first().map(|text| Question::new(topic, text).costly_if(lost_points))
-        };
+        let first = |topic, texts: &[String]| texts.first().map(|text| Question::new(topic, text));
         let mut all = match self.state {
             State::Graded => [
                 first(Topic::PossibleMachineFault, &self.grade.possible_machine_faults),

@@ -11,8 +11,7 @@ use super::{
     row::{State, SubmissionRow},
 };
 use crate::{
-    files::replace,
-    final_score::FinalScore,
+    files::{ignore_not_found, replace},
     report::page::{PageOwner, render, render_without_results},
 };
 
@@ -37,10 +36,8 @@ pub(super) fn write_pages(
         let is_due = only.is_none_or(|one| one == index || row.students.iter().any(is_affected));
         if !is_due || owned.contains(&file) {
             continue;
-        } else if row.state == State::Superseded && file.exists() {
-            let nobody = FinalScore { name: "Superseded".to_owned(), ..FinalScore::default() };
-            let why = "This submission does not count, because another one takes its place.";
-            write_page(&file, &render_without_results(&nobody, why))?;
+        } else if row.state == State::Superseded {
+            ignore_not_found(fs::remove_file(file))?;
         } else if let Some(grade) = row.is_finished().then(|| submission.read_grade()).flatten() {
             let owner =
                 if row.students.is_empty() { PageOwner::Submitter } else { PageOwner::Nobody };

@@ -25,9 +25,11 @@ use super::{
 mod browser;
 mod class;
 mod generated;
+mod history;
 mod out_folder;
 mod page;
 mod questions;
+mod staff;
 
 /// A shell script that replaces `lab grade`. It logs its invocation, and then succeeds, fails or
 /// hangs, depending on the end of the submission's name.
@@ -46,7 +48,7 @@ case $submission in
     *refused) echo "error: no such lab" >&2; rmdir "$cache.busy"; exit 2;;
     *slow) echo $$ > "$HERE/pipe"; exec sleep 600;;
     *silent) rmdir "$cache.busy"; exit 0;;
-    *notes) cp "$HERE/notes.json" "$out/grade.json";;
+    *notes|*.pdf|*.rs) cp "$HERE/notes.json" "$out/grade.json";;
     *half) cp "$HERE/half.json" "$out/grade.json";;
     *) cp "$submission/result.json" "$out/grade.json" 2>&- || cp "$HERE/whole.json" "$out/grade.json";;
 esac
@@ -234,9 +236,9 @@ fn a_failed_grading_is_reported_and_the_next_invocation_retries_it() {
         "ada,graded,done,",
         "half,not graded,done,",
         "killed,not graded,,,0,",
-        "`lab grade` exited with signal: 9 (SIGKILL)",
+        "the grader exited with signal: 9 (SIGKILL)",
         ",no such lab,",
-        "`lab grade` left no complete grade.json",
+        "the grader left no complete grade.json",
     ] {
         assert!(csv.contains(row), "{row} is not in\n{csv}");
     }

@@ -63,8 +63,8 @@ pub(super) struct Policy {
     pub(super) build: Duration,
     /// Who may see the build's output and the notes.
     pub(super) visibility: Visibility,
-    /// The penalty per late day, as a percentage of the points.
-    pub(super) late_percent: f64,
+    /// The penalty per late day, as a percentage of the points, if the policy sets one.
+    pub(super) late_percent: Option<f64>,
     /// Whether to produce a leaderboard.
     pub(super) leaderboard: bool,
 }

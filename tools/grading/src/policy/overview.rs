@@ -17,9 +17,8 @@ impl Policy {
                 .map(|step| format_totals_row(step.name, &step.tests))
                 .chain([format_totals_row("all", &Vec::from_iter(&self.tests))]),
         );
-        if self.late_percent > 0.0 {
-            text +=
-                &format!("each unexcused late day costs {} % of the points\n", self.late_percent);
+        if let Some(percent) = self.late_percent.filter(|percent| *percent > 0.0) {
+            text += &format!("each unexcused late day costs {percent} % of the points\n");
         }
         text
     }

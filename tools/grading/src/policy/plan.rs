@@ -189,14 +189,11 @@ struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    /// Returns the validated late penalty in percent, or 0 if the policy sets none.
-    fn late_penalty_percent(&self) -> Result<f64> {
-        let Some(percent) = &self.file.late.percent else { return Ok(0.0) };
-        self.validate_setting(
-            percent,
-            |value| (0.0..=100.0).contains(&value),
-            &format!("percent must be from 0 to 100, not {percent}"),
-        )
+    /// Returns the validated late penalty in percent, if the policy sets one.
+    fn late_penalty_percent(&self) -> Result<Option<f64>> {
+        let Some(percent) = &self.file.late.percent else { return Ok(None) };
+        let complaint = format!("percent must be from 0 to 100, not {percent}");
+        self.validate_setting(percent, |value| (0.0..=100.0).contains(&value), &complaint).map(Some)
     }
 
     /// Returns whether the policy grades this test if it belongs to the assignment.

@@ -51,7 +51,7 @@ impl Policy {
             whole.labs().next().map(|lab| lab.edition).unwrap_or_default().year(),
             labs.filter(|labs| !labs.is_empty()).unwrap_or_else(|| whole.unambiguous_names()),
             public_seeds_for_handout(shown),
-            self.late_percent
+            self.late_percent.unwrap_or_default()
         );
         if !self.crates.is_empty() {
             text += &format!("\n[crates]\n{}", self.crates.to_toml());
@@ -112,7 +112,7 @@ impl Policy {
                 self.crates.to_toml()
             );
         }
-        let late = self.late_percent;
+        let late = self.late_percent.unwrap_or_default();
         if late > 0.0 {
             text +=
                 &format!("\nEach unexcused day after the deadline costs {late} % of the points.\n");

@@ -57,7 +57,7 @@ visibility = "hidden"
 
 /// The class list. Its headings differ from the manual's in order and letter case. Hal has handed
 /// in nothing, and Gus is late.
-const CLASS_LIST_CSV: &str = "E-MAIL;Late Days;NAME\n\
+const CLASS_LIST_CSV: &str = "E-MAIL;Late Days (2);NAME\n\
     formula@example.org;;=1+1\nann@example.org;;Ann\nbea@example.org;;Bea\ncyd@example.org;;Cyd\ndan@example.org;;Dan\n\
     eva@example.org;;Eva\nfay@example.org;;Fay\ngus@example.org;1;Gus\nhal@example.org;;Hal\nida@example.org;;Ida\n\
     jon@example.org;;Jon\nkim@example.org;;Kim\nlea@example.org;;Lea\nmax@example.org;;Max\nnia@example.org;;Nia\noda@example.org;;Oda\n\

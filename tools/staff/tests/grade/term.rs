@@ -67,6 +67,11 @@ fn each_part_has_its_own_points_late_days_and_overrides() {
     let printed = grade_all(root, "3A");
     assert!(printed.contains("but no late days in the list: Kim Vale\n"), "{printed}");
     lab(root, &["grade-accept", "--class=list.csv", "--lab=3A", "Kim Vale", "19", "was ill"]);
+    assert!(grade_all(root, "3A").contains("from the tests: Kim Vale (19 instead of 20)"));
+    let overview = fs::read_to_string(root.join("grades-3A/index.html")).expect("a page");
+    let confirmation = overview.split("<pre>").nth(1).and_then(|rest| rest.split('<').next());
+    let status = Command::new("sh").arg("-c").args(confirmation).current_dir("/").status();
+    assert!(status.is_ok_and(|status| status.success()), "{confirmation:?}");
     let printed = grade_all(root, "3A");
     assert!(printed.contains("3 of them graded before") && !printed.contains("Kim"), "{printed}");
     assert_eq!(gradebook(root, "3A"), ["U1: 20 of 20", "U2: 16 of 20", "U3: 19 of 20"]);

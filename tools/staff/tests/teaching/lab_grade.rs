@@ -41,7 +41,8 @@ fn grade_all_refuses_invalid_arguments() {
 }
 
 #[test]
-fn grade_accept_needs_the_assignment() {
+fn grade_accept_needs_the_assignment_and_a_decision() {
+    assert_refused(&["grade-accept", "--class=list.csv", "--lab=2", "Ada"], "<POINTS>");
     assert_refused(&["grade-accept", "--class", "list.csv", "Ada", "18", "ill"], "--lab <LAB>");
 }
 
@@ -80,7 +81,7 @@ fn an_upload_that_cannot_be_opened_has_a_notice_and_does_not_fail_the_batch() {
         &[
             "nothing to grade: Ada (this archive format is not supported",
             "Bob (neither a folder nor a zip or tar archive)\n  fix: repack",
-            "`lab grade-accept --class list.csv --lab 2026-3A STUDENT POINTS REASON`",
+            "index.html has the steps that",
             "left out of grades-for-import.csv until their questions are closed: Ada; Bob\n",
         ],
     );

@@ -1,5 +1,5 @@
-//! `lab grade-accept`: overrides a student's points, with a reason. The points and the reason are
-//! written into the class list, and nothing else in the list changes.
+//! `lab grade-accept`: writes a decision of staff into a student's row of the class list. Nothing
+//! else in the list changes.
 
 use std::{
     fs::File,
@@ -11,29 +11,31 @@ use anyhow::{Result, anyhow, bail};
 use clap::Args;
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use itertools::Itertools;
-use run_protocol::course::Edition;
+use run_protocol::{course::Edition, shell::quote_word};
 use runner::{exit::PASSED, output::print_line, select::most_similar_name};
 use xtask::assignment::{Assignment, Naming};
 
 use super::{
-    Student, join,
+    Class, Student, join,
     list::{self, BYTES_MAX, ClassList, Column, CsvRow, class_list_message, parse_number},
     reject_results_table,
 };
 use crate::{
+    batch::questions::Action,
     files, report_usage_error,
     text::{escape_formula, format_points, format_points_with_noun},
 };
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-Writes the points and the reason into the student's row. Nothing else in the list changes.
+Writes a decision into the student's row. Nothing else in the list changes.
 
   lab grade-accept --class list.csv --lab 3A 'Ada Lovelace' 18 'accepted at home'
 
-This fills the columns `points (3A)` and `reason (3A)`, which count only when 3A is graded.
-Then run `lab grade-all` again. It updates the tables and the student's page without regrading.
-The points are final, so no late penalty applies, and they close the questions about the submission.
+This fills the columns `points (3A)` and `reason (3A)`, which count only when 3A is graded. The
+points are final, so no late penalty applies. For each open question, the overview of `lab
+grade-all` has the complete commands with --submission and --checked. Afterwards, run `lab
+grade-all` again. It updates the tables and the student's page without regrading.
 
 Exit codes:
   0  the list was updated
@@ -41,41 +43,76 @@ Exit codes:
      missing, or the list cannot be read or written";
 
 /// The options of `lab grade-accept`.
-#[derive(Args)]
+#[derive(Args, Default)]
 pub struct Options {
     /// The class list, as for `lab grade-all`
     #[arg(long, value_name = "FILE")]
     class: PathBuf,
-    /// The labs or parts that the points are for, as for `lab grade-all`
+    /// The labs or parts that the decision is for, as for `lab grade-all`
     #[arg(long, value_name = "LAB", value_delimiter = ',', required = true)]
     lab: Vec<String>,
+    /// The upload that counts, for the column `submission`
+    #[arg(long, value_name = "FILE")]
+    submission: Option<String>,
+    /// Confirm the question that has this code in the overview. This changes no points
+    #[arg(long, value_name = "CODE", value_delimiter = ',')]
+    checked: Vec<String>,
     /// The student's full name, number or e-mail address, as in the list
     student: String,
     /// The points that replace those from the tests
     #[arg(value_parser = |text: &str| parse_number(text, "points"))]
-    points: f64,
+    #[arg(requires = "reason", required_unless_present_any = ["submission", "checked"])]
+    points: Option<f64>,
     /// The reason, which is shown to the student
-    reason: String,
+    reason: Option<String>,
 }
 
-/// Writes the points that staff give a student into the class list, and returns the exit code.
+impl Class {
+    /// Returns the actions that fill these cells of a student's row. Points must be followed by their
+    /// reason, and come last. `lab grade-accept` needs an assignment, and writes no late days.
+    pub(super) fn actions(&self, student: usize, cells: &[(Column, String)]) -> Vec<Action> {
+        let (student, lab) = (self.students[student].unique_name(), &self.assignment.lab);
+        let Some(lab) = lab.as_ref().filter(|_| cells[0].0 != Column::Late) else {
+            let suffix = lab.as_ref().map(|lab| format!(" ({lab})")).unwrap_or_default();
+            let enter = |(column, text): &(Column, String)| Action::Enter {
+                student: student.clone(),
+                heading: format!("{}{suffix}", column.heading()),
+                text: text.clone(),
+            };
+            return cells.iter().map(enter).collect();
+        };
+        let mut words =
+            vec![self.assignment.accept_command.clone(), format!("--lab={}", quote_word(lab))];
+        let options = cells.iter().take_while(|(column, _)| *column != Column::Points).count();
+        let (options, values) = cells.split_at(options);
+        words.extend(
+            options.iter().map(|(it, text)| format!("--{}={}", it.heading(), quote_word(text))),
+        );
+        words.extend(student.starts_with('-').then(|| "--".to_owned()));
+        words.push(quote_word(&student));
+        words.extend(values.iter().map(|(_, text)| quote_word(text)));
+        vec![Action::Run(words.join(" "))]
+    }
+}
+
+/// Writes a decision of staff into the class list, and returns the exit code.
 ///
 /// # Errors
 /// If standard output is closed.
-pub fn record_manual_points(options: &Options) -> io::Result<u8> {
-    write_points_to_class_list(options)
+pub fn record_decision(options: &Options) -> io::Result<u8> {
+    write_to_class_list(options)
         .map_or_else(report_usage_error, |done| print_line(&done).map(|()| PASSED))
 }
 
 /// Updates the class list and returns the message to print.
-fn write_points_to_class_list(options: &Options) -> Result<String> {
-    let Options { class, lab, student, points: given, reason } = options;
+fn write_to_class_list(options: &Options) -> Result<String> {
+    let Options { class, lab, student, points, reason, .. } = options;
     let lab = &lab.iter().map(|name| name.trim()).join(",");
     if meanings(lab).all(|meaning| meaning.is_none()) {
         bail!("--lab: there is no lab or part {lab}");
     }
-    let reason = reason.trim();
-    if reason.is_empty() {
+    let reason = reason.as_deref().unwrap_or_default().trim();
+    if points.is_some() && reason.is_empty() {
         bail!("points that are set manually need a reason");
     }
     reject_results_table(class)?;
@@ -86,9 +123,10 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
     let is_assignment = |names: &str| is_same_assignment(lab, names);
     let list = list::parse(&text, &is_assignment).map_err(|why| wrong(&why))?;
-    reject_ambiguous_heading(&list, lab).map_err(|why| wrong(&why))?;
     let index = find_unique_student(&text, &list, student).map_err(|why| wrong(&why))?;
-    let changed = with_points_and_reason(&text, &list, index, lab, *given, reason);
+    let cells = new_cells(options, &list, index, reason);
+    reject_ambiguous_heading(&list, lab, &cells).map_err(|why| wrong(&why))?;
+    let changed = with_cells(&text, &list, index, lab, &cells);
     let (encoding, mark) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
     // `encoding_rs` cannot write UTF-16.
     let changed = match changed.encode_utf16() {
@@ -102,12 +140,41 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
         format!(" (instead of {}: {reason})", format_points(*before))
     });
+    let describe = |(column, text): &(Column, String)| match (column, points) {
+        (Column::Points, Some(points)) => {
+            Some(format!("{} for {lab}: {reason}{before}", format_points_with_noun(*points)))
+        }
+        (Column::Reason, _) => None,
+        _ => Some(format!("{} ({lab}): {text}", column.heading())),
+    };
     Ok(format!(
-        "{}: {} for {lab}: {reason}{before}\n\
-         run `lab grade-all` again to update the tables and the student's page",
+        "{}: {}\ngrade the class again to update the tables and the student's page",
         student.unique_name(),
-        format_points_with_noun(*given)
+        cells.iter().filter_map(describe).join("; ")
     ))
+}
+
+/// Returns the new text of each cell that changes in a student's row. Codes are added to those that
+/// the row has.
+fn new_cells(
+    options: &Options,
+    list: &ClassList,
+    student: usize,
+    reason: &str,
+) -> Vec<(Column, String)> {
+    let mut cells = Vec::from_iter(options.submission.clone().map(|it| (Column::Submission, it)));
+    if let Some(points) = options.points {
+        // Where numbers have a decimal comma, spreadsheets put a semicolon between the cells.
+        let points =
+            points.to_string().replace('.', if list.separator == b';' { "," } else { "." });
+        cells.extend([(Column::Points, points), (Column::Reason, reason.to_owned())]);
+    }
+    if !options.checked.is_empty() {
+        let before = list.assignment_cell(&list.rows[student + 1], Column::Checked);
+        let new = options.checked.iter().filter(|code| !before.unwrap_or_default().contains(*code));
+        cells.push((Column::Checked, before.into_iter().chain(new.map(String::as_str)).join(" ")));
+    }
+    cells
 }
 
 /// Returns the tests that `names`, such as `3A,3B`, select under each possible naming. This
@@ -128,10 +195,10 @@ fn is_same_assignment(one: &str, other: &str) -> Option<bool> {
 }
 
 /// Fails if a column for `lab` would have to be added, although the list may have one already.
-fn reject_ambiguous_heading(list: &ClassList, lab: &str) -> Result<()> {
+fn reject_ambiguous_heading(list: &ClassList, lab: &str, cells: &[(Column, String)]) -> Result<()> {
     for (_, heading) in list.unused_headings() {
-        if let Some((column @ (Column::Points | Column::Reason), names)) =
-            list::parse_assignment_heading(heading)
+        if let Some((column, names)) = list::parse_assignment_heading(heading)
+            && cells.iter().any(|(written, _)| *written == column)
             && list.assignment_column_index(column).is_none()
             && is_same_assignment(lab, &names).is_none()
         {
@@ -177,32 +244,27 @@ fn find_unique_student(text: &str, list: &ClassList, called: &str) -> Result<usi
     }
 }
 
-/// Returns the text of the list with one student's points and reason replaced. Missing columns are
+/// Returns the text of the list with some of one student's cells replaced. Missing columns are
 /// appended to all rows.
-fn with_points_and_reason(
+fn with_cells(
     text: &str,
     list: &ClassList,
     student: usize,
     lab: &str,
-    points: f64,
-    reason: &str,
+    cells: &[(Column, String)],
 ) -> String {
     let separator = char::from(list.separator).to_string();
-    // Where numbers have a decimal comma, spreadsheets put a semicolon between the cells.
-    let points = points.to_string().replace('.', if separator == ";" { "," } else { "." });
     let mut rows = list.rows.iter().map(|row| raw_cells(text, row, &separator)).collect_vec();
-    for (column, heading, value) in
-        [(Column::Points, "points", points), (Column::Reason, "reason", escape_formula(reason))]
-    {
-        let index = list.assignment_column_index(column).unwrap_or_else(|| {
+    for (column, value) in cells {
+        let index = list.assignment_column_index(*column).unwrap_or_else(|| {
             let width = rows.iter().map(Vec::len).max().unwrap_or_default();
             rows.iter_mut().for_each(|cells| cells.resize(width + 1, String::new()));
-            rows[0][width] = to_csv_cell(&format!("{heading} ({lab})"), list.separator);
+            rows[0][width] = to_csv_cell(&format!("{} ({lab})", column.heading()), list.separator);
             width
         });
         let cells = &mut rows[student + 1];
         cells.resize(cells.len().max(index + 1), String::new());
-        cells[index] = to_csv_cell(&value, list.separator);
+        cells[index] = to_csv_cell(&escape_formula(value), list.separator);
     }
     let mut text = text.to_owned();
     for (row, cells) in list.rows.iter().zip(rows).rev() {
@@ -236,6 +298,12 @@ mod tests {
 
     use super::*;
 
+    fn options(class: &Path, lab: &str, student: &str, points: f64, reason: &str) -> Options {
+        let (class, lab, student) = (class.into(), vec![lab.into()], student.into());
+        let (points, reason) = (Some(points), Some(reason.into()));
+        Options { class, lab, student, points, reason, ..Options::default() }
+    }
+
     /// Runs `lab grade-accept` on a class list with these bytes. Returns the command's message or
     /// error, and the bytes of the list afterwards.
     fn run_grade_accept(
@@ -258,14 +326,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let class = folder.path().join("list.csv");
         fs::write(&class, list).expect("written");
-        let (student, reason) = (student.to_owned(), reason.to_owned());
-        let printed = write_points_to_class_list(&Options {
-            class: class.clone(),
-            lab: vec![lab.to_owned()],
-            student,
-            points,
-            reason,
-        });
+        let printed = write_to_class_list(&options(&class, lab, student, points, reason));
         (printed, fs::read(class).expect("it is there"))
     }
 
@@ -358,10 +419,8 @@ mod tests {
         fs::write(&class, format!("number\n{}", (1..=16).join("\n"))).expect("written");
         std::thread::scope(|scope| {
             for student in (1..=16).map(|number| number.to_string()) {
-                let (class, reason) = (class.clone(), "ill".to_owned());
-                let options =
-                    Options { class, lab: vec!["2A".to_owned()], student, points: 3.0, reason };
-                scope.spawn(move || write_points_to_class_list(&options).expect("it is listed"));
+                let options = options(&class, "2A", &student, 3.0, "ill");
+                scope.spawn(move || write_to_class_list(&options).expect("it is listed"));
             }
         });
         let list = fs::read_to_string(class).expect("it is there");

@@ -92,8 +92,11 @@ pub(super) fn match_submissions(
 
 /// Returns the indexes of all students that the text `by` could identify. The text may be a full
 /// name in any order, a student number, an e-mail address, or the part of an address before the
-/// `@`.
+/// `@`. A name exactly as the overview prints it identifies only its student.
 pub(super) fn students_identified_by(students: &[Student], by: &str) -> Vec<usize> {
+    if let Some(student) = students.iter().position(|one| one.unique_name() == by) {
+        return vec![student];
+    }
     let by = normalized_words(&number::strip_number_formatting(by));
     students.iter().positions(|one| StudentIdentifiers::new(one).has_identifier(&by)).collect()
 }
@@ -117,7 +120,7 @@ fn assigned_submissions<'a>(students: &'a [Student], submissions: &[&'a str]) ->
 
 /// Returns a text that identifies the user or group who uploaded a submission. It is empty if the
 /// name contains no ID of a platform.
-fn uploader_key(submission: &str) -> String {
+pub(super) fn uploader_key(submission: &str) -> String {
     let user = platform::uploader_of(submission).filter(|user| !user.id.is_empty());
     user.map(|user| format!("{}_{}", user.name, user.id)).unwrap_or_default()
 }
@@ -182,13 +185,11 @@ impl<'a> Matcher<'a> {
             // Teammates whom the platform lists keep the submission. An uploader does not, because
             // the column must be able to correct a wrong match.
             let others = found.students.into_iter().filter(|one| !assigned.contains(one));
-            let (team, candidates): (Vec<_>, Vec<_>) =
+            let (team, mut candidates): (Vec<_>, Vec<_>) =
                 others.partition(|&one| is_team && self.is_unassigned(one));
+            candidates.extend(found.candidates.iter().filter(|one| !assigned.contains(one)));
             let students = team.into_iter().merge(assigned).collect();
-            return Match {
-                candidates,
-                ..Match::new(students, "the class list's column `submission`")
-            };
+            return Match { candidates, ..Match::new(students, "the choice in the class list") };
         }
         let (students, mut others): (Vec<_>, Vec<_>) =
             found.students.iter().partition(|&&one| self.is_unassigned(one));

@@ -2,14 +2,20 @@
 //! their headings. A heading such as `points (3A)` ties a column to one assignment, so that one list
 //! can serve a whole term.
 
-use std::{ops::Range, path::Path};
+use std::{
+    ops::{Range, RangeInclusive},
+    path::Path,
+};
 
 use anyhow::{Context, Result, anyhow, bail};
 use itertools::Itertools;
 use runner::output::print_note;
 
 use super::number;
-use crate::text::is_digits;
+use crate::{
+    batch::{platform::parse_late_days, questions::Topic},
+    text::is_digits,
+};
 
 /// The size limit of the class list, about a thousand times the size of a university's list.
 pub(super) const BYTES_MAX: u64 = 10_000_000;
@@ -24,12 +30,19 @@ const SUMMARY_LABELS: [&str; 8] =
     ["total", "totals", "grandtotal", "sum", "average", "overallaverage", "mean", "median"];
 
 /// The columns whose entries are about one assignment.
-const ASSIGNMENT_COLUMNS: [Column; 5] =
-    [Column::Submission, Column::Late, Column::Extension, Column::Points, Column::Reason];
+const ASSIGNMENT_COLUMNS: [Column; 6] = [
+    Column::Submission,
+    Column::Late,
+    Column::Extension,
+    Column::Points,
+    Column::Reason,
+    Column::Checked,
+];
 
 /// A heading that contains one of these words may be meant to change a student's points.
-const SCORING_WORDS: [&str; 7] =
-    ["late", "latedays", "dayslate", "extension", "extensions", "points", "penalty"];
+const POINTS_WORDS: [&str; 2] = ["points", "penalty"];
+/// A heading that contains one of these words may be meant to change a student's late days.
+const LATENESS_WORDS: [&str; 5] = ["late", "latedays", "dayslate", "extension", "extensions"];
 /// The ends of the headings of totals in Canvas, Gradescope and GitHub Classroom, which staff do
 /// not enter.
 const EXPORTED_TOTALS: [&str; 5] =
@@ -75,12 +88,31 @@ pub(in crate::batch) struct Student {
     pub(in crate::batch) extension: u32,
     /// The points that staff give instead of those from the tests, and their reason.
     pub(in crate::batch) corrected: Option<(f64, String)>,
-    /// Describes the points and days that come from columns without an assignment.
-    pub(super) entries_without_assignment: Vec<String>,
-    /// Describes the entries in columns that look like points or late days, but do not count.
-    pub(super) unread_entries: Vec<String>,
-    /// Whether the platform's export says that the student handed in late.
-    pub(super) is_marked_late: bool,
+    /// The text of the cells `checked`, with the codes of the questions that staff have confirmed.
+    pub(super) checked: String,
+    pub(super) doubtful_entries: Vec<DoubtfulEntry>,
+    /// The entry in the column `submission` without an assignment, described as if it did not count.
+    pub(super) general_submission: Option<DoubtfulEntry>,
+    /// The numbers of late days that agree with the platform's export, if it has that information.
+    pub(super) platform_late_days: Option<RangeInclusive<u32>>,
+}
+
+/// An entry that counts although its heading names no assignment, or that does not count although
+/// it may be meant to.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct DoubtfulEntry {
+    pub(super) topic: Topic,
+    /// The heading and the cell, as in `late days: 2`.
+    pub(super) text: String,
+    pub(super) is_about_lateness: bool,
+}
+
+impl DoubtfulEntry {
+    fn new(topic: Topic, heading: &str, cell: &str) -> Self {
+        let is_about_lateness =
+            has_any_word(heading, &LATENESS_WORDS) && !has_any_word(heading, &POINTS_WORDS);
+        Self { topic, text: format!("{heading}: {cell}"), is_about_lateness }
+    }
 }
 
 impl Student {
@@ -103,6 +135,11 @@ impl Student {
         self.submission.contains(char::is_alphanumeric)
     }
 
+    /// Returns whether staff have confirmed the question that has this code.
+    pub(super) fn is_checked(&self, code: &str) -> bool {
+        self.checked.to_lowercase().contains(code)
+    }
+
     /// Returns the username on GitHub or on another platform, which may be empty.
     pub(in crate::batch) fn username(&self) -> &str {
         if self.ids.username.is_empty() { &self.ids.github } else { &self.ids.username }
@@ -122,6 +159,8 @@ pub(super) enum Column {
     Extension,
     Points,
     Reason,
+    /// The codes of the questions that staff have confirmed.
+    Checked,
     CanvasId,
     /// The login in Canvas, which is often the e-mail address.
     CanvasLogin,
@@ -139,6 +178,12 @@ pub(super) enum Column {
 }
 
 impl Column {
+    /// Returns the usual heading of one of the [`ASSIGNMENT_COLUMNS`].
+    pub(super) fn heading(self) -> &'static str {
+        let mut names = ACCEPTED_HEADINGS.iter().filter(|(column, _)| *column == self);
+        if self == Column::Late { "late days" } else { names.next().map_or("", |(_, all)| all[0]) }
+    }
+
     /// Returns whether this column alone can identify a student.
     fn identifies_student(self) -> bool {
         matches!(
@@ -155,7 +200,7 @@ impl Column {
 
 /// The accepted headings of each column, reduced to letters and digits. If the list has several of
 /// a column's headings, the one named first here is used.
-const ACCEPTED_HEADINGS: [(Column, &[&str]); 20] = [
+const ACCEPTED_HEADINGS: [(Column, &[&str]); 21] = [
     (Column::Name, &["name", "fullname", "studentname", "student"]),
     (Column::First, &["firstname", "givenname", "forename"]),
     (Column::Last, &["lastname", "surname", "familyname"]),
@@ -166,6 +211,7 @@ const ACCEPTED_HEADINGS: [(Column, &[&str]); 20] = [
     (Column::Extension, &["extension", "extensiondays"]),
     (Column::Points, &["points", "correctedpoints"]),
     (Column::Reason, &["reason"]),
+    (Column::Checked, &["checked"]),
     (Column::CanvasId, &["canvasid"]),
     (Column::CanvasLogin, &["sisloginid"]),
     (Column::Identifier, &["identifier", "rosteridentifier"]),
@@ -213,7 +259,7 @@ impl ClassList {
     }
 
     /// Returns a row's value in the assignment's own column, unless it is empty.
-    fn assignment_cell<'a>(&self, row: &'a CsvRow, column: Column) -> Option<&'a str> {
+    pub(super) fn assignment_cell<'a>(&self, row: &'a CsvRow, column: Column) -> Option<&'a str> {
         let cell = row.cells.get(self.assignment_column_index(column)?)?;
         Some(unescape_cell(cell)).filter(|cell| !cell.is_empty())
     }
@@ -234,7 +280,7 @@ impl ClassList {
     /// except those that are clearly for another assignment.
     fn doubtful_columns(&self, is_assignment: IsAssignment<'_>) -> Vec<(usize, &str)> {
         let is_doubtful = |head: &str| match parse_assignment_heading(head) {
-            Some((_, names)) => is_assignment(&names).is_none(),
+            Some((column, names)) => column != Column::Checked && is_assignment(&names).is_none(),
             None => looks_like_scoring(head),
         };
         self.unused_headings().filter(|(_, head)| is_doubtful(head)).collect()
@@ -520,7 +566,9 @@ fn find_column_indexes(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
         match found.find(|indexes| !indexes.is_empty()).as_deref() {
             Some([only]) => columns.push((column, *only)),
             // These columns are optional, and too common in exports to be a reason for refusal.
-            Some([first, ..]) if matches!(column, Column::Username | Column::Status) => {
+            Some([first, ..])
+                if matches!(column, Column::Username | Column::Status | Column::Checked) =>
+            {
                 columns.push((column, *first));
             }
             Some([first, ..]) => return Err(anyhow!("two columns are called {}", heads[*first])),
@@ -536,14 +584,19 @@ fn find_column_indexes(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
     ))
 }
 
+/// Returns whether a heading contains one of these lowercase words.
+fn has_any_word(heading: &str, words: &[&str]) -> bool {
+    let mut all = heading.split(|letter: char| !letter.is_alphabetic());
+    all.any(|word| words.contains(&&*word.to_lowercase()))
+}
+
 /// Returns whether a heading, such as `3A: days late`, may be that of points or late days.
 fn looks_like_scoring(heading: &str) -> bool {
-    let mut words = heading.split(|letter: char| !letter.is_alphabetic()).map(str::to_lowercase);
     // Canvas appends the grading period in parentheses.
     let is_total = heading
         .split('(')
         .any(|piece| EXPORTED_TOTALS.iter().any(|total| normalize_heading(piece).ends_with(total)));
-    words.any(|word| SCORING_WORDS.contains(&&*word)) && !is_total
+    (has_any_word(heading, &POINTS_WORDS) || has_any_word(heading, &LATENESS_WORDS)) && !is_total
 }
 
 /// Splits a heading such as `late days (Lab 3A and 3B)` into its column and the names `3A,3B`.
@@ -613,7 +666,8 @@ fn parse_student(list: &ClassList, row: &CsvRow, doubtful: &[(usize, &str)]) -> 
     let mut student = Student { name, number, email, ids, ..parse_assignment_entries(list, row)? };
     for (index, heading) in doubtful {
         let entry = row.cells.get(*index).map(unescape_cell).filter(|entry| !entry.is_empty());
-        student.unread_entries.extend(entry.map(|entry| format!("{heading}: {entry}")));
+        let entry = entry.map(|entry| DoubtfulEntry::new(Topic::UnreadEntry, heading, entry));
+        student.doubtful_entries.extend(entry);
     }
     // With anonymous marking, Moodle's worksheet has only the identifier.
     if student.display_name().is_empty() && identifier.is_empty() {
@@ -638,19 +692,30 @@ fn parse_assignment_entries(list: &ClassList, row: &CsvRow) -> Result<Student> {
     };
     let late = parse_days(cell(Column::Late), "late days")?;
     let extension = parse_days(cell(Column::Extension), "the extension")?;
-    let entries = [
-        (Column::Points, corrected.is_some(), "points"),
-        (Column::Late, late > 0, "late days"),
-        (Column::Extension, late > 0 && extension > 0, "extension"),
+    let general = |topic, column: Column| {
+        let entry = Some(list.cell(row, column)).filter(|it| it.contains(char::is_alphanumeric));
+        entry.map(|entry| DoubtfulEntry::new(topic, column.heading(), entry))
+    };
+    // A file name belongs to one assignment, so it needs no heading that says which.
+    let columns = [
+        (Column::Submission, false),
+        (Column::Points, corrected.is_some()),
+        (Column::Late, late > 0),
+        (Column::Extension, late > 0 && extension > 0),
     ];
-    let general = entries.iter().filter(|(column, counts, _)| *counts && own(*column).is_none());
+    let doubtful = columns.into_iter().filter_map(|(column, has_effect)| match own(column) {
+        Some(own) if own != list.cell(row, column) => general(Topic::UnreadEntry, column),
+        None if has_effect => general(Topic::EntryWithoutAssignment, column),
+        _ => None,
+    });
     Ok(Student {
         submission: cell(Column::Submission).to_owned(),
-        entries_without_assignment: general
-            .map(|(one, _, what)| format!("{what}: {}", cell(*one)))
-            .collect(),
-        is_marked_late: cell(Column::Status).split([' ', '-']).any(|word| word == "late")
-            || cell(Column::Lateness).contains(|digit| ('1'..='9').contains(&digit)),
+        checked: format!("{} {}", cell(Column::Checked), list.cell(row, Column::Checked))
+            .trim()
+            .to_owned(),
+        doubtful_entries: doubtful.collect(),
+        general_submission: general(Topic::UnreadEntry, Column::Submission),
+        platform_late_days: parse_late_days(cell(Column::Status), cell(Column::Lateness)),
         late,
         extension,
         corrected,
@@ -756,18 +821,25 @@ mod tests {
         let students = read_class_list_from_bytes(list.as_bytes()).expect("a list");
         assert_eq!(students[0].corrected, Some((9.0, "ill".to_owned())));
         assert_eq!(students.iter().map(|one| one.late).collect_vec(), [0, 2, 1]);
-        let general = students.iter().map(|one| one.entries_without_assignment.concat());
-        assert_eq!(general.collect_vec(), ["", "late days: 2", ""]);
+        let doubtful = students.iter().flat_map(|one| &one.doubtful_entries);
+        let expected = [Topic::EntryWithoutAssignment, Topic::UnreadEntry];
+        assert_eq!(doubtful.map(|one| one.topic).collect_vec(), expected);
     }
 
     #[test]
     fn the_lateness_in_an_export_is_recognised() {
-        for list in [
-            "name,Status\nAda,Submitted for grading - 2 days 3 hours late\nBob,Submitted for grading\n",
-            "name,Lateness (H:M:S)\nAda,00:10:00\nBob,00:00:00\n",
+        for (heading, cell, days) in [
+            ("Status", "Submitted for grading - 2 days 3 hours late - Graded", Some(2..=3)),
+            ("Status", "Submitted for grading - 5 mins 3 secs late", Some(1..=1)),
+            ("Status", "Late", Some(1..=u32::MAX)),
+            ("Status", "Submitted for grading", None),
+            ("Lateness (H:M:S)", "49:10:00", Some(2..=3)),
+            ("Lateness (H:M:S)", "00:10:00", Some(1..=1)),
+            ("Lateness (H:M:S)", "00:00:00", Some(0..=0)),
         ] {
+            let list = format!("name,{heading}\nAda,{cell}\n");
             let students = read_class_list_from_bytes(list.as_bytes()).expect("a list");
-            assert_eq!([students[0].is_marked_late, students[1].is_marked_late], [true, false]);
+            assert_eq!(students[0].platform_late_days, days, "{cell}");
         }
     }
 

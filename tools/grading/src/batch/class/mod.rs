@@ -4,20 +4,19 @@
 //! | --- | --- |
 //! | `list` | reads the class list |
 //! | `number` | undoes a spreadsheet's formatting of student numbers |
-//! | `accept` | writes manually assigned points into the list (`lab grade-accept`) |
+//! | `accept` | writes the decisions of staff into the list (`lab grade-accept`) |
 //! | `join` | matches submissions with students |
 //! | `identifiers`, `github` | find names, numbers and usernames in the name of a submission |
 //! | `index` | finds the students who have a word or an ID |
 //! | `standing` | final points, with late days and corrections |
 //! | `record` | a student's submissions, final points and page |
-//! | `decisions` | detects uploads and changes that are newer than the decisions of staff |
+//! | `uploads` | the uploads of a team, and the codes that confirm questions |
 //! | `doubts` | finds the open questions about a student |
 //!
-//! Staff own the list. `lab grade-all` never writes to it, so their notes in it survive from one
-//! invocation to the next.
+//! Staff own the list, and `lab grade-all` never writes to it. All their decisions are in it, so the
+//! results depend only on the uploads, the list and the policy.
 
 mod accept;
-mod decisions;
 mod doubts;
 mod github;
 mod identifiers;
@@ -29,16 +28,17 @@ mod record;
 mod standing;
 #[cfg(test)]
 mod tests;
+mod uploads;
 
-use std::path::Path;
+use std::{collections::HashSet, path::Path};
 
-pub use accept::{HELP as ACCEPT_HELP, Options as AcceptOptions, record_manual_points};
+pub use accept::{HELP as ACCEPT_HELP, Options as AcceptOptions, record_decision};
 use anyhow::{Result, bail};
-pub(super) use decisions::DecisionHistory;
 pub(super) use identifiers::with_plain_latin_letters;
 use itertools::Itertools;
 use list::Student;
 pub(super) use record::{HandIn, StudentRecord};
+pub(super) use uploads::Upload;
 
 use super::out_folder::{GRADED_FOLDER, STUDENT_TABLES};
 
@@ -56,23 +56,51 @@ fn reject_results_table(file: &Path) -> Result<()> {
     Ok(())
 }
 
+/// What the questions about a class need to know of the assignment.
+#[derive(Default)]
+pub(super) struct GradedAssignment {
+    /// A name that is the same however staff spell the assignment.
+    pub(super) id: String,
+    /// The assignment as staff have named it, or `None` if each submission decides.
+    pub(super) lab: Option<String>,
+    /// The start of a shell command that runs `lab grade-accept` on the class list.
+    pub(super) accept_command: String,
+    /// The penalty per late day, as a percentage of the points, if the policy sets one.
+    pub(super) late_percent: Option<f64>,
+}
+
 /// The class list, with the submissions matched to its students.
 pub(super) struct Class {
     students: Vec<Student>,
+    assignment: GradedAssignment,
+    /// The submissions, followed by the loose files.
+    uploads: Vec<Upload>,
+    /// The students of each submission, with the reason.
+    matches: Vec<join::Match>,
     /// The indexes of each student's submissions.
     submissions_of: Vec<Vec<usize>>,
-    /// The indexes of the submissions that may be each student's work, but do not count for them.
-    uncounted_of: Vec<Vec<usize>>,
+    /// The indexes of the uploads that are or may be each student's work.
+    uploads_of: Vec<Vec<usize>>,
+    /// Like `uploads_of`, if the column `submission` were empty.
+    uploads_before_choices_of: Vec<Vec<usize>>,
+    /// For each upload, the indexes of all that have the same uploader on Canvas or Moodle.
+    with_same_uploader: Vec<Vec<usize>>,
+    /// The submissions among which staff may still have to choose.
+    undecided: HashSet<usize>,
     /// The names of each student's files that are neither folders nor archives.
     loose_files_of: Vec<Vec<String>>,
     /// The path of each student's page, unless it is the page of the student's submission.
     separate_pages: Vec<String>,
-    /// The students of each submission, with the reason.
-    matches: Vec<join::Match>,
-    /// The penalty per late day, as a percentage of the points.
-    late_percent: f64,
-    /// What the decisions of staff about each student cover.
-    reviews: Vec<decisions::Review>,
+}
+
+/// Returns the indexes of the uploads that are or may be each student's work.
+fn uploads_by_student(students: usize, matches: &[Vec<join::Match>; 2]) -> Vec<Vec<usize>> {
+    let mut uploads_of = vec![Vec::new(); students];
+    for (upload, found) in matches.iter().flatten().enumerate() {
+        let owners = found.students.iter().chain(&found.candidates);
+        owners.for_each(|&student| uploads_of[student].push(upload));
+    }
+    uploads_of
 }
 
 impl Class {
@@ -83,34 +111,52 @@ impl Class {
     /// Fails if the list is invalid. The message gives the line.
     pub(super) fn read(
         file: &Path,
-        submissions: &[&str],
-        loose_files: &[&str],
-        late_percent: f64,
+        uploads: [Vec<Upload>; 2],
+        assignment: GradedAssignment,
         is_assignment: list::IsAssignment<'_>,
     ) -> Result<Self> {
         reject_results_table(file)?;
         let students = list::read(file, is_assignment)?;
-        let [matches, file_matches] = join::match_submissions(&students, submissions, loose_files);
-        let mut submissions_of = vec![Vec::new(); students.len()];
-        let mut uncounted_of = submissions_of.clone();
+        let [names, loose_files] =
+            uploads.each_ref().map(|all| all.iter().map(|one| &*one.name).collect_vec());
+        let match_uploads = |students| join::match_submissions(students, &names, &loose_files);
+        let without_choice = |one: &Student| Student { submission: String::new(), ..one.clone() };
+        let without_choices = students.iter().map(without_choice).collect_vec();
+        let (all_matches, count) = (match_uploads(&students), students.len());
+        let uploads_of = uploads_by_student(count, &all_matches);
+        let uploads_before_choices_of = uploads_by_student(count, &match_uploads(&without_choices));
+        let [matches, file_matches] = all_matches;
+        let mut submissions_of = vec![Vec::new(); count];
         for (submission, found) in matches.iter().enumerate() {
             found.students.iter().for_each(|&student| submissions_of[student].push(submission));
-            found.candidates.iter().for_each(|&student| uncounted_of[student].push(submission));
         }
-        let mut loose_files_of = vec![Vec::new(); students.len()];
+        let mut loose_files_of = vec![Vec::new(); count];
         for (file, found) in loose_files.iter().zip(file_matches) {
             found.students.iter().for_each(|&one| loose_files_of[one].push((*file).to_owned()));
         }
-        Ok(Self {
+        let uploaders = names.iter().chain(&loose_files).map(|name| join::uploader_key(name));
+        let by_uploader = uploaders.clone().zip(0..).into_group_map();
+        let same =
+            |key: String| if key.is_empty() { Vec::new() } else { by_uploader[&key].clone() };
+        let class = Self {
             separate_pages: record::separate_page_paths(&students),
-            reviews: vec![decisions::Review::default(); students.len()],
+            with_same_uploader: uploaders.map(same).collect(),
+            uploads: uploads.into_iter().flatten().collect(),
+            undecided: HashSet::new(),
             students,
-            submissions_of,
-            uncounted_of,
-            loose_files_of,
+            assignment,
             matches,
-            late_percent,
-        })
+            submissions_of,
+            uploads_of,
+            uploads_before_choices_of,
+            loose_files_of,
+        };
+        Ok(Self { undecided: class.undecided_submissions().collect(), ..class })
+    }
+
+    /// Returns the penalty per late day, as a percentage of the points.
+    fn late_percent(&self) -> f64 {
+        self.assignment.late_percent.unwrap_or_default()
     }
 
     /// Returns the names of each submission's students, and the reason for that match.
@@ -126,25 +172,21 @@ impl Class {
         &self.matches[submission].students
     }
 
-    /// Returns why a submission has no student, or `None` if it has one.
-    pub(super) fn unmatched_reason(&self, submission: usize) -> Option<&str> {
+    /// Returns the indexes of a submission's students, or of those for whom staff have chosen another.
+    pub(super) fn authors_of(&self, submission: usize) -> &[usize] {
         let found = &self.matches[submission];
-        found.students.is_empty().then_some(&found.reason)
+        if found.is_superseded { &found.candidates } else { &found.students }
     }
 
-    /// Returns whether a submission has students, and all of them have points that staff have set
-    /// for its present files.
-    pub(super) fn is_overridden(&self, submission: usize) -> bool {
-        let has_override = |&one: &usize| {
-            self.students[one].corrected.is_some() && !self.reviews[one].is_override_outdated
-        };
-        let students = self.students_of(submission);
-        !students.is_empty() && students.iter().all(has_override)
+    /// Returns why nobody is known to have handed in a submission, or `None` if somebody is.
+    pub(super) fn unmatched_reason(&self, submission: usize) -> Option<&str> {
+        self.authors_of(submission).is_empty().then_some(&self.matches[submission].reason)
     }
 
-    /// Returns whether staff have chosen another submission of the same students.
+    /// Returns whether staff have chosen another submission of the same students, and have confirmed
+    /// that. Until then the submission is graded, so that they know its points.
     pub(super) fn is_superseded(&self, submission: usize) -> bool {
-        self.matches[submission].is_superseded
+        self.matches[submission].is_superseded && !self.undecided.contains(&submission)
     }
 
     /// Returns the path of each page that may be written outside the submissions' folders.

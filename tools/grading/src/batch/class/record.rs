@@ -8,7 +8,7 @@ use super::{Class, Student, identifiers::normalized_words};
 use crate::{
     batch::{
         out_folder::STUDENT_PAGES_FOLDER,
-        platform::uploader_of,
+        platform::{parse_upload, uploader_of},
         questions::{Question, Topic},
         row::{State, SubmissionRow},
     },
@@ -23,8 +23,6 @@ pub(in crate::batch) struct StudentRecord<'a> {
     pub(in crate::batch) student: &'a Student,
     /// The submissions that may count, with their indexes.
     rows: Vec<(usize, &'a SubmissionRow)>,
-    /// The uploads in which there is nothing to grade, if another upload is graded.
-    pub(super) unused_uploads: Vec<&'a SubmissionRow>,
     loose_files: &'a [String],
     pub(in crate::batch) score: FinalScore,
     /// The doubts about this student that staff have not settled.
@@ -65,30 +63,37 @@ impl Class {
         all_rows: &'a [SubmissionRow],
         usual_max: Option<f64>,
     ) -> StudentRecord<'a> {
-        let all = self.submissions_of[index].iter().map(|&one| (one, &all_rows[one])).collect_vec();
+        let mut rows =
+            self.submissions_of[index].iter().map(|&one| (one, &all_rows[one])).collect_vec();
         // Canvas and Moodle may split one upload into several, such as a report and the code.
-        let uploader = all.iter().map(|(_, row)| uploader_of(&row.name)).all_equal_value();
-        let has_code = matches!(uploader, Ok(Some(_))) && all.iter().any(|one| one.1.is_graded());
-        let (unused, rows): (Vec<_>, Vec<_>) =
-            all.into_iter().partition(|(_, row)| has_code && row.state == State::NothingToGrade);
+        let uploader = rows.iter().map(|(_, row)| uploader_of(&row.name)).all_equal_value();
+        let has_code = matches!(uploader, Ok(Some(_))) && rows.iter().any(|one| one.1.is_graded());
+        rows.retain(|(_, row)| !has_code || row.state != State::NothingToGrade);
         let report = rows.iter().exactly_one().ok().filter(|(_, row)| row.is_finished());
         let tests = report.filter(|(_, row)| row.is_graded()).map(|(_, row)| row.totals.points);
         let points_max = report.map(|(_, row)| row.totals.points_max).or(usual_max);
         let student = &self.students[index];
         let score = FinalScore {
             points_max: points_max.map(round_to_hundredths),
-            ..FinalScore::new(student, tests, self.late_percent)
+            file: report.map(|(one, _)| self.file_name_for_students(*one)).unwrap_or_default(),
+            ..FinalScore::new(student, tests, self.late_percent())
         };
         let page = match report {
             Some((one, row)) if self.students_of(*one) == [index] => row.report_page_path(),
             _ => self.separate_pages[index].clone(),
         };
-        let unused_uploads = unused.into_iter().map(|(_, row)| row).collect();
         let loose_files = &self.loose_files_of[index];
         let questions = Vec::new();
-        let record =
-            StudentRecord { student, rows, unused_uploads, loose_files, score, questions, page };
+        let record = StudentRecord { student, rows, loose_files, score, questions, page };
         StudentRecord { questions: self.open_questions(index, &record, all_rows), ..record }
+    }
+
+    /// Returns the file name of a submission as its students' pages show it. Platforms name a team's
+    /// submission after one member, so that part of the name is left out.
+    fn file_name_for_students(&self, submission: usize) -> String {
+        let file = &self.uploads[submission].file;
+        let shared = parse_upload(file).filter(|_| self.students_of(submission).len() > 1);
+        shared.map_or_else(|| file.clone(), |(_, end)| format!("…{end}"))
     }
 }
 
@@ -103,15 +108,10 @@ impl<'a> StudentRecord<'a> {
         }
     }
 
-    /// Returns whether an open question may have cost the student points.
-    pub(in crate::batch) fn is_held_back(&self) -> bool {
-        self.questions.iter().any(|question| question.may_have_cost_points)
-    }
-
     /// Returns whether the student belongs in the import file. A row without points does not,
     /// because Moodle erases a grade if it imports an empty cell.
     pub(in crate::batch) fn can_be_imported(&self) -> bool {
-        self.score.points.is_some() && !self.is_held_back()
+        self.score.points.is_some() && self.questions.is_empty()
     }
 
     /// Returns the headings of the student's open questions, as one line.
@@ -139,6 +139,11 @@ impl<'a> StudentRecord<'a> {
     /// Returns the submissions that may count.
     pub(super) fn submissions(&self) -> impl Iterator<Item = &'a SubmissionRow> {
         self.rows.iter().map(|(_, row)| *row)
+    }
+
+    /// Returns the indexes of the submissions that may count.
+    pub(super) fn submission_indexes(&self) -> Vec<usize> {
+        self.rows.iter().map(|(index, _)| *index).collect()
     }
 
     /// Returns the names of the student's submissions, or else of the student's loose files.

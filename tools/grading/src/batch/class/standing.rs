@@ -7,9 +7,9 @@ impl FinalScore {
     /// Computes the final points. A manual correction is final, so no late penalty applies to it.
     pub(super) fn new(student: &Student, tests: Option<f64>, late_percent: f64) -> Self {
         let granted = student.late.min(student.extension);
-        let share = (f64::from(student.late - granted) * late_percent / 100.0).min(1.0);
         let (corrected, reason) = student.corrected.clone().unzip();
-        let points = corrected.or(tests.map(|tests| tests - tests * share));
+        let points =
+            corrected.or(tests.map(|tests| Self::after_penalty(student, tests, late_percent)));
         let [tests, points] = [tests, points].map(|exact| exact.map(round_to_hundredths));
         // Subtract the rounded figures, so that the figures on a page add up.
         let deducted = tests.zip(points).filter(|_| corrected.is_none());
@@ -21,8 +21,14 @@ impl FinalScore {
             late_points: deducted.map_or(0.0, |(tests, left)| round_to_hundredths(tests - left)),
             reason: reason.unwrap_or_default(),
             points,
-            points_max: None,
+            ..Self::default()
         }
+    }
+
+    /// Returns the rounded points that the late penalty leaves of those from the tests.
+    pub(super) fn after_penalty(student: &Student, tests: f64, late_percent: f64) -> f64 {
+        let days = f64::from(student.late.saturating_sub(student.extension));
+        round_to_hundredths(tests - tests * (days * late_percent / 100.0).min(1.0))
     }
 }
 

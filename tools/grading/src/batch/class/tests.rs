@@ -7,7 +7,9 @@ use super::*;
 fn read_class(list: &str, submissions: &[&str]) -> Class {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, list).expect("written");
-    Class::read(file.path(), submissions, &[], 0.0, &|_| None)
+    let upload = |name: &&str| Upload { name: (*name).to_owned(), ..Upload::default() };
+    let uploads = [submissions.iter().map(upload).collect(), Vec::new()];
+    Class::read(file.path(), uploads, GradedAssignment::default(), &|_| None)
         .unwrap_or_else(|why| panic!("{why}\n{list}"))
 }
 
@@ -76,7 +78,7 @@ fn the_totals_and_the_test_student_of_canvas_are_ignored() {
     let list = "Student,ID,SIS User ID,Current Points (Spring (A)),Labs Final Points (Spring)\n\
         \"Archer, Ada\",501,U1,1,1\n\"Student, Test\",999,,0,0\n";
     assert_eq!(student_names(list), ["Archer, Ada"]);
-    assert_eq!(read_class(list, &[]).students[0].unread_entries, [""; 0]);
+    assert_eq!(read_class(list, &[]).students[0].doubtful_entries, []);
     assert_owners(list, &[("kingada_LATE_501_link.html", &[0]), ("kingada_501_text.html", &[0])]);
 }
 
@@ -107,6 +109,8 @@ fn students_with_the_same_name_are_told_apart() {
     ] {
         let class = read_class(list, &[]);
         assert_eq!(class.students.iter().map(Student::unique_name).collect_vec(), expected);
+        let found = expected.map(|name| join::students_identified_by(&class.students, name));
+        assert_eq!(found, [[0], [1], [2]], "`lab grade-accept` must know these names");
         assert!(class.separate_pages.iter().all_unique(), "{:?}", class.separate_pages);
     }
 }

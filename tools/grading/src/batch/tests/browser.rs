@@ -5,7 +5,7 @@ use test_support::BrowserPage;
 
 use super::*;
 
-/// A team with a late member and an override, a superseded upload, a student without a submission,
+/// A team with a late member and an override, a second upload, a student without a submission,
 /// and one whose grading fails.
 const CLASS_LIST_CSV: &str = "name,submission,late days (2),points (2),reason (2)\n\
     Ada,team #1?,3,,\nZoë,team #1?,,18,was ill\nBob,bob_2_6_new,,,\nCyd,,,,\nDi,refused,,,\n";
@@ -73,7 +73,8 @@ fn the_overview_can_be_filtered_and_sorted_and_all_its_links_work() {
     });
     let students =
         ["18 of 20 points", "14 of 20 points", "9 of 20 points", "Not graded", "Not graded"];
-    let submissions = ["9 of 20 points", "error: no such lab", "20 of 20 points"];
+    let submissions =
+        ["20 of 20 points", "9 of 20 points", "error: no such lab", "20 of 20 points"];
     assert_eq!(headings.collect_vec(), [&students[..], &submissions].concat());
 }
 

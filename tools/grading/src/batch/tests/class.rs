@@ -5,7 +5,7 @@ use std::io::Read;
 use super::*;
 
 /// A class list with three students, as a spreadsheet saves it.
-const CLASS_LIST_CSV: &str = "\u{feff}Name;Number;E-Mail;Late days;Extension;Points;Reason\r\n\
+const CLASS_LIST_CSV: &str = "\u{feff}Name;Number;E-Mail;Late days (2);Extension (2);Points (2);Reason (2)\r\n\
     Ada Lovelace;0042;ada@x.edu;3;1;;\r\n=Eve;7;eve@x.edu;;;;\r\nBob Brown;8;bob@x.edu;;;;\r\n;;;;;;\r\n";
 
 /// Sets up a class of three, one of whom handed in nothing, and a submission from an outsider.
@@ -38,8 +38,8 @@ pub(super) fn cell(stage: &Fixture, name: &str, heading: &str) -> String {
         .to_owned()
 }
 
-pub(super) fn file_in_workbook(stage: &Fixture, name: &str) -> String {
-    let file = fs::File::open(stage.path("out/grades.xlsx")).expect("a workbook");
+pub(super) fn file_in_workbook(workbook: &Path, name: &str) -> String {
+    let file = fs::File::open(workbook).expect("a workbook");
     let mut text = String::new();
     let mut workbook = zip::ZipArchive::new(file).expect("a workbook is a zip archive");
     workbook.by_name(name).expect("it has this").read_to_string(&mut text).expect("XML");
@@ -60,7 +60,7 @@ fn students_on_the_class_list_are_matched_to_their_submissions() {
     assert_eq!(cell(&stage, "Bob Brown", "state"), "nothing handed in");
     let index = fs::read_to_string(stage.path("out/index.html")).expect("a page");
     for part in [
-        "<li>Bob Brown &lt;bob@x.edu&gt;</li>",
+        "<li>Bob Brown &lt;bob@x.edu&gt;<",
         "<td>Ada Lovelace</td><td>the name from Moodle</td>",
         "<li>mallory (nobody on the list",
         "<td>3 days late, 1 of them excused: 0.76 points deducted.</td>",
@@ -75,9 +75,9 @@ fn students_on_the_class_list_are_matched_to_their_submissions() {
 fn names_and_numbers_stay_text_in_a_spreadsheet() {
     let (stage, options) = class_fixture();
     run_grade_all(&stage, &options);
-    let texts = file_in_workbook(&stage, "xl/sharedStrings.xml");
+    let texts = file_in_workbook(&stage.path("out/grades.xlsx"), "xl/sharedStrings.xml");
     assert!(texts.contains("<t>=Eve</t>") && texts.contains("<t>0042</t>"), "{texts}");
-    let sheet = file_in_workbook(&stage, "xl/worksheets/sheet1.xml");
+    let sheet = file_in_workbook(&stage.path("out/grades.xlsx"), "xl/worksheets/sheet1.xml");
     fs::write(stage.path("list.csv"), "name\nZoë\n").expect("written");
     run_grade_all(&stage, &options);
     let table = fs::read_to_string(stage.path("out/grades.csv")).expect("a table");
@@ -150,9 +150,6 @@ fn uploads_without_code_are_listed_for_staff() {
     let read = |file: &str| fs::read_to_string(stage.path("out").join(file)).expect("a report");
     assert!(read("index.html").contains("<li>bob_2_7_notes<ul><li>no code</li>"));
     assert!(read(&cell(&stage, "Bob", "page")).contains("<h1>Not graded</h1>"));
-    // Ada's second upload may be a newer version that was damaged.
-    let notice = "<li>Ada (graded: ada_1_5_lab-2; nothing to grade: ada_1_6_notes)</li>";
-    assert!(read("index.html").contains(notice), "{}", read("index.html"));
 }
 
 #[test]
@@ -171,7 +168,7 @@ fn a_student_is_told_from_one_who_handed_in_nothing() {
         ["nothing handed in", "di7"]
     );
     let index = stage.read("out/index.html");
-    for part in ["<li>Ada (ada.zip)</li>", "<li>Cy Clark (Cy Clark.rs)</li>", "0 not yet"] {
+    for part in ["<li>Ada (ada.zip)<", "<li>Cy Clark (Cy Clark.rs)<", "0 not yet"] {
         assert!(index.contains(part) && !index.contains("superseded"), "{part}: {index}");
     }
 }
@@ -183,35 +180,14 @@ fn a_superseded_upload_counts_nowhere() {
     stage.add_submission("ada_1_6_new", 10.0);
     run_grade_all(&stage, &stage.options_with_class("name\nAda\n"));
     assert!(!stage.read("out/index.html").contains("are also in"), "it is her own work");
-    run_grade_all(&stage, &stage.options_with_class("name,submission\nAda,ada_1_6_new.zip\n"));
+    let options = stage.options_with_class("name,submission\nAda,ada_1_6_new.zip\n");
+    run_grade_all(&stage, &options);
+    stage.confirm_questions();
+    run_grade_all(&stage, &options);
     assert!(stage.read_summary_csv().contains("ada_1_5_old,superseded,,,"));
     let index = stage.read("out/index.html");
     assert!(index.contains("median score is 50 %") && !index.contains("without a st"), "{index}");
-    let old = stage.read("out/graded/ada_1_5_old/for-students/grade.html");
-    assert!(old.contains("<p>Superseded</p><h1>Not graded</h1>"), "{old}");
-}
-
-#[test]
-fn staff_are_asked_to_look_at_an_override_whose_submission_has_changed() {
-    let stage = Fixture::new(&[]);
-    let mut history = Vec::new();
-    for (points_by_tests, entry, is_asked) in [
-        (5.0, ",", false),
-        (5.0, "18,ill", false),
-        (6.0, "18,ill", true),
-        (6.0, "18,ill", true),
-        (6.0, "18,still ill", false),
-        (7.0, "18,set before the new upload was graded", true),
-    ] {
-        stage.add_submission("ada", points_by_tests);
-        run_grade_all(
-            &stage,
-            &stage.options_with_class(&format!("name,points,reason\nAda,{entry}")),
-        );
-        history.push((points_by_tests, entry));
-        assert_eq!(stage.read("out/index.html").contains("has changed"), is_asked, "{history:?}");
-    }
-    assert_eq!(cell(&stage, "Ada", "points"), "18");
+    assert!(!stage.path("out/graded/ada_1_5_old/for-students/grade.html").exists());
 }
 
 #[test]
@@ -244,14 +220,22 @@ fn entries_that_may_be_wrong_or_have_no_effect_are_reported() {
         "marked as late",
         "cost nothing",
         "is not applied",
+        "that do not count",
     ];
     for (list, policy, expected) in [
         (Some("name,points,reason\nAda,90,Lab 1"), penalty, &[warnings[0], warnings[1]][..]),
         (Some("name,points (2),reason (2)\nAda,90,bonus"), penalty, &[warnings[1]]),
         (Some("name,points (2022-2),reason (2)\nAda,9,ill"), penalty, &[]),
-        (Some("name,points (1),reason (1),late days (2A)\nAda,90,x,1"), penalty, &[warnings[2]]),
+        (
+            Some("name,points (1),reason (1),late days (2A)\nAda,90,x,1"),
+            penalty,
+            &[warnings[2], warnings[5]],
+        ),
         (Some("name,late days\nAda,1"), penalty, &[warnings[0]]),
         (Some("name,late days (2)\nAda,1"), "", &[warnings[3]]),
+        (Some("name,late days (2)\nAda,1"), crate::policy::DEFAULT_POLICY_TOML, &[warnings[3]]),
+        (Some("name,late days\nAda,1"), "late.percent = 0", &[]),
+        (Some("name,3A days late\nAda,1"), "late.percent = 0", &[]),
         (None, penalty, &[warnings[2], warnings[4]]),
     ] {
         let page = staff_page(list, policy);

@@ -61,8 +61,10 @@ fn assert_outputs_agree(stage: &Fixture, index: usize, Person { name, points, ..
     let import = stage.read("out/grades-for-import.csv");
     let mut rows = csv::Reader::from_reader(import.as_bytes()).into_records().flatten();
     let row = rows.find(|row| &row[0] == *name);
-    assert_eq!(row.as_ref().map(|row| &row[5]), short.as_deref(), "{import}");
-    let sheet = file_in_workbook(stage, "xl/worksheets/sheet1.xml");
+    let has_chosen = cell(stage, name, "state") != "handed in more than once";
+    let imported = short.as_deref().filter(|_| has_chosen);
+    assert_eq!(row.as_ref().map(|row| &row[5]), imported, "{import}");
+    let sheet = file_in_workbook(&stage.path("out/grades.xlsx"), "xl/worksheets/sheet1.xml");
     let in_workbook = text_between(&sheet, &format!("<c r=\"F{}\"><v>", index + 2), "<");
     assert_eq!(in_workbook, short.as_deref(), "{name}: {sheet}");
     let (overview, path) = (stage.read("out/index.html"), cell(stage, name, "page"));
@@ -84,8 +86,6 @@ fn all_outputs_agree_on_the_points_and_no_page_names_another_student() {
         println!("seed {seed}");
         let random = &mut StdRng::seed_from_u64(seed);
         fs::remove_dir_all(stage.path("in")).ok();
-        // The same names stand for other people now, to whom no earlier decision applies.
-        fs::remove_file(stage.path("out").join(super::super::out_folder::DECISION_HISTORY)).ok();
         stage.add_submission("outsider", 1.0);
         let (mut people, mut left) = (Vec::new(), &NAMES[..]);
         while !left.is_empty() {
@@ -95,7 +95,10 @@ fn all_outputs_agree_on_the_points_and_no_page_names_another_student() {
         }
         let rows = people.iter().map(|person| &person.row).join("\n");
         let list = format!("name,submission,late days,extension,points,reason\n{rows}");
-        run_grade_all(&stage, &stage.options_with_class(&list));
+        let options = stage.options_with_class(&list);
+        run_grade_all(&stage, &options);
+        stage.confirm_questions();
+        run_grade_all(&stage, &options);
         people.iter().enumerate().for_each(|(index, one)| assert_outputs_agree(&stage, index, one));
         let points = people.iter().filter_map(|one| one.points).sorted_by(f64::total_cmp);
         let (points, overview) = (points.collect_vec(), stage.read("out/index.html"));

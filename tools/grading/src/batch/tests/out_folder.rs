@@ -50,10 +50,11 @@ fn a_grade_by_other_tests_is_replaced() {
 }
 
 #[test]
-fn a_file_of_somebody_else_is_not_overwritten_even_in_a_used_folder() {
+fn a_file_of_somebody_else_is_not_overwritten() {
     let stage = Fixture::new(&["ada"]);
     let options = stage.options_with_class("name\nAda\nBob\n");
     run_grade_all(&stage, &options);
+    fs::remove_file(stage.path("out").join(edits::TABLE_HASHES)).expect("removed");
     let others = ["summary.csv", "index.html", "student-pages/bob.html"];
     for name in others.into_iter().chain(super::super::out_folder::STUDENT_TABLES) {
         let (file, ours) = (stage.path("out").join(name), stage.path("ours"));
@@ -80,7 +81,9 @@ fn an_edited_table_or_page_is_kept() {
             (stage.path("out").join(name), stage.path(&format!("out/outdated/{number}")));
         run_grade_all(&stage, &options);
         assert!(!kept.exists(), "nothing has been edited");
-        let edited = [fs::read(&file).expect("it was written"), b"edited".to_vec()].concat();
+        // A spreadsheet saves a table in its own way, so nothing of ours need remain in it.
+        let page = fs::read(&file).ok().filter(|_| name.ends_with(".html"));
+        let edited = [page.unwrap_or_default(), b"name;points".to_vec()].concat();
         fs::write(&file, &edited).expect("written");
         assert_eq!(run_grade_all(&stage, &options), [""; 0]);
         assert_eq!(fs::read(kept.join(name)).ok().as_ref(), Some(&edited), "{name}");

@@ -32,7 +32,7 @@ fn identical_results_have_no_outliers() {
     assert!(!page.contains("Submissions to review"), "{page}");
     for part in [
         // Every submission has 6.5 of 10.5 points, so all 13 are in one bar of the histogram.
-        "<li>60 to 70 %<span style=\"width: 300px\"></span>13</li>",
+        "60 to 70 %</span><span class=\"bar\" style=\"width: 300px\"></span>13</li>",
         "<td>TestCount2B</td><td>2B</td><td>0</td><td>0</td><td>13</td><td>0</td><td>52.00</td>",
     ] {
         assert!(page.contains(part), "`{part}` is missing in\n{page}");

@@ -122,10 +122,11 @@ fn render_document(name: &str, heading: Heading, body: &Markup) -> Vec<u8> {
     page.into_string().into_bytes()
 }
 
-/// Explains why the final points differ from the points from the tests.
+/// Names the student's submission, and explains why the final points differ from those of its tests.
 fn render_score_adjustments(score: &FinalScore) -> Markup {
     let adjustments = score.describe_adjustments();
     html! {
+        @if !score.file.is_empty() { p { "Your submission: " (strip_control_characters(&score.file)) } }
         @if !adjustments.is_empty() {
             p.standing {
                 @if let Some(tests) = score.tests { "The tests gave " (format_points_with_noun(tests)) ". " }

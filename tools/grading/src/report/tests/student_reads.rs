@@ -11,6 +11,7 @@ fn render_page(grade: &Grade, owner: PageOwner<'_>, out: &Path) -> String {
 fn late_student_score(points: f64) -> FinalScore {
     FinalScore {
         name: "Zoë <b>".to_owned(),
+        file: "lab <1>.zip".to_owned(),
         tests: Some(20.0),
         late: 2,
         granted: 1,
@@ -94,10 +95,11 @@ fn late_days_and_corrections_are_explained() {
     assert!(page.contains("<p>Zoë &lt;b&gt;</p><h1>18 <small>"), "{page}");
     let text = "The tests gave 20 points. 2 days late, 1 of them excused: 2 points deducted.";
     assert!(page.contains(text) && !page.contains("ada &amp; bob"), "{page}");
+    assert!(page.contains("Your submission: lab &lt;1&gt;.zip"), "{page}");
     let corrected =
         FinalScore { reason: "accepted at home".to_owned(), ..late_student_score(28.0) };
     let page = render(PageOwner::Student(&corrected));
-    assert!(page.contains("Corrected by the staff: accepted at home."), "{page}");
+    assert!(page.contains("excused. Corrected by the staff: accepted at home."), "{page}");
     let page = render(PageOwner::Nobody);
     assert!(page.contains("<p>Points from the tests</p><h1>3.83 <small>"), "{page}");
 }
