@@ -1,6 +1,6 @@
 //! Reads policies, a class list and the grades of a class.
 
-use std::{collections::BTreeMap, fs};
+use std::{collections::BTreeMap, fs, process::Command};
 
 use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
@@ -71,11 +71,17 @@ fn grading_again_uses_the_class_list_and_keeps_the_earlier_grades() {
     assert_contains_all(&changes, &["student-1001: 40.00 -> ", "student-1002: 30.00 -> "]);
 }
 
-/// A release that changes the tests grades everything again. The test avoids that build by marking
-/// the stored grades as those of the present tests.
 #[test]
 fn a_whole_folder_of_results_gives_the_same_points() {
-    let lab = LabRunner { folder: stored_data::unpack("8f9fa17e-grades") };
+    // The earlier release recorded no hashes, so its tables may contain edits.
+    assert_same_points("8f9fa17e-grades", true);
+    assert_same_points("6c22908e-grades", false);
+}
+
+/// A release that changes the tests grades everything again. The test avoids that build by marking
+/// the stored grades as those of the present tests.
+fn assert_same_points(archive: &str, moves_tables: bool) {
+    let lab = LabRunner { folder: stored_data::unpack(archive) };
     let path = |name: &str| lab.folder.path().join(name);
     let read = |name: &str| fs::read_to_string(path(name)).expect("it exists");
     let version_in = |file: &str| {
@@ -101,10 +107,18 @@ fn a_whole_folder_of_results_gives_the_same_points() {
         read("grades/grades.csv"),
         "grade-all in --out=grades --lab=2026-kvsrv1 --policy=policy.toml --class=class.csv",
     );
+    // This shard has no submissions, so the upload that Cy's choice passes over is not built.
+    run(&lab, 0, &format!("{command} --shard=9/9"));
+    assert_eq!(imported(), [expected[0], expected[1], expected[3]]);
+    let moved = fs::read_to_string(path("grades/outdated/1/grades.csv")).ok();
+    assert_eq!(moved, moves_tables.then_some(table));
+    let overview = read("grades/index.html");
+    let (_, step) = overview.split_once("to leave it as it is").expect("a confirmation");
+    let confirmation = step.split("<pre>").nth(1).and_then(|rest| rest.split('<').next());
+    let status = Command::new("sh").arg("-c").args(confirmation).status();
+    assert!(status.is_ok_and(|status| status.success()), "{confirmation:?}");
     assert_contains_all(&run(&lab, 0, command), &["4 of them graded before"]);
     assert_eq!(imported(), expected);
-    // That release recorded no hashes, so its tables may contain edits.
-    assert_eq!(read("grades/outdated/1/grades.csv"), table);
 
     fs::create_dir(path("in/clarkcy_503_9006_lab-2")).expect("a folder");
     run(&lab, 0, command);
