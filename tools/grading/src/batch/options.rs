@@ -83,8 +83,8 @@ pub struct Options {
     #[arg(long, value_name = "N")]
     pub(super) jobs: Option<NonZeroUsize>,
     /// The class list as CSV. It needs a column with the heading name, number or e-mail, and may
-    /// have the columns submission, late days, extension, points, reason and checked. A heading such
-    /// as `late days (3A)` ties a column to one assignment
+    /// have the columns submission, late days, extension, points, reason and checked. A heading
+    /// such as `late days (3A)` ties a column to one assignment
     #[arg(long, value_name = "FILE")]
     pub(super) class: Option<PathBuf>,
     /// Grade only every K-th submission, starting with the I-th

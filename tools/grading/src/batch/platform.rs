@@ -96,8 +96,9 @@ pub(super) fn is_marked_late(name: &str) -> bool {
     user.and_then(|user| name.strip_prefix(user.name)).is_some_and(is_mark)
 }
 
-/// Returns the numbers of late days that agree with Moodle's `status`, such as `2 days 3 hours late`,
-/// or with Gradescope's `lateness`, such as `51:00:00`. A course may count a started day or not.
+/// Returns the numbers of late days that agree with Moodle's `status`, such as `2 days 3 hours
+/// late`, or with Gradescope's `lateness`, such as `51:00:00`. A course may count a started day or
+/// not.
 pub(super) fn parse_late_days(status: &str, lateness: &str) -> Option<RangeInclusive<u32>> {
     let status = status.to_lowercase();
     let words = status.split([' ', '-']).collect_vec();

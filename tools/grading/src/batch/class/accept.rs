@@ -68,8 +68,9 @@ pub struct Options {
 }
 
 impl Class {
-    /// Returns the actions that fill these cells of a student's row. Points must be followed by their
-    /// reason, and come last. `lab grade-accept` needs an assignment, and writes no late days.
+    /// Returns the actions that fill these cells of a student's row. Points must be followed by
+    /// their reason, and come last. `lab grade-accept` needs an assignment, and writes no late
+    /// days.
     pub(super) fn actions(&self, student: usize, cells: &[(Column, String)]) -> Vec<Action> {
         let (student, lab) = (self.students[student].unique_name(), &self.assignment.lab);
         let Some(lab) = lab.as_ref().filter(|_| cells[0].0 != Column::Late) else {

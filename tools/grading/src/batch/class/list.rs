@@ -91,7 +91,8 @@ pub(in crate::batch) struct Student {
     /// The text of the cells `checked`, with the codes of the questions that staff have confirmed.
     pub(super) checked: String,
     pub(super) doubtful_entries: Vec<DoubtfulEntry>,
-    /// The entry in the column `submission` without an assignment, described as if it did not count.
+    /// The entry in the column `submission` without an assignment, described as if it did not
+    /// count.
     pub(super) general_submission: Option<DoubtfulEntry>,
     /// The numbers of late days that agree with the platform's export, if it has that information.
     pub(super) platform_late_days: Option<RangeInclusive<u32>>,

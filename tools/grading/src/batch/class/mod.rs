@@ -13,8 +13,8 @@
 //! | `uploads` | the uploads of a team, and the codes that confirm questions |
 //! | `doubts` | finds the open questions about a student |
 //!
-//! Staff own the list, and `lab grade-all` never writes to it. All their decisions are in it, so the
-//! results depend only on the uploads, the list and the policy.
+//! Staff own the list, and `lab grade-all` never writes to it. All their decisions are in it, so
+//! the results depend only on the uploads, the list and the policy.
 
 mod accept;
 mod doubts;
@@ -172,7 +172,8 @@ impl Class {
         &self.matches[submission].students
     }
 
-    /// Returns the indexes of a submission's students, or of those for whom staff have chosen another.
+    /// Returns the indexes of a submission's students, or of those for whom staff have chosen
+    /// another.
     pub(super) fn authors_of(&self, submission: usize) -> &[usize] {
         let found = &self.matches[submission];
         if found.is_superseded { &found.candidates } else { &found.students }
@@ -183,8 +184,8 @@ impl Class {
         self.authors_of(submission).is_empty().then_some(&self.matches[submission].reason)
     }
 
-    /// Returns whether staff have chosen another submission of the same students, and have confirmed
-    /// that. Until then the submission is graded, so that they know its points.
+    /// Returns whether staff have chosen another submission of the same students, and have
+    /// confirmed that. Until then the submission is graded, so that they know its points.
     pub(super) fn is_superseded(&self, submission: usize) -> bool {
         self.matches[submission].is_superseded && !self.undecided.contains(&submission)
     }

@@ -88,8 +88,8 @@ impl Class {
         StudentRecord { questions: self.open_questions(index, &record, all_rows), ..record }
     }
 
-    /// Returns the file name of a submission as its students' pages show it. Platforms name a team's
-    /// submission after one member, so that part of the name is left out.
+    /// Returns the file name of a submission as its students' pages show it. Platforms name a
+    /// team's submission after one member, so that part of the name is left out.
     fn file_name_for_students(&self, submission: usize) -> String {
         let file = &self.uploads[submission].file;
         let shared = parse_upload(file).filter(|_| self.students_of(submission).len() > 1);

@@ -51,8 +51,8 @@ impl Class {
         others.chain([student]).sorted().dedup().collect()
     }
 
-    /// Returns the `counted` submissions, the other uploads of their uploaders, and the uploads that
-    /// `uploads_of` lists for the `team`.
+    /// Returns the `counted` submissions, the other uploads of their uploaders, and the uploads
+    /// that `uploads_of` lists for the `team`.
     fn gather(&self, uploads_of: &[Vec<usize>], team: &[usize], counted: &[usize]) -> Vec<usize> {
         let of_team = team.iter().flat_map(|&member| &uploads_of[member]);
         let of_uploaders = counted.iter().flat_map(|&one| &self.with_same_uploader[one]);
@@ -95,7 +95,8 @@ impl Class {
         self.code(&[&own[..], &loose_files].concat(), "not graded")
     }
 
-    /// Returns the code which confirms a submission's points although the machine may have cost some.
+    /// Returns the code which confirms a submission's points although the machine may have cost
+    /// some.
     pub(super) fn code_of_machine_fault(&self, submission: usize, row: &SubmissionRow) -> String {
         self.code(&[submission], &format!("machine fault: {}", format_points(row.totals.points)))
     }

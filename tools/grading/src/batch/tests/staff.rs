@@ -60,7 +60,8 @@ impl Fixture {
         steps.filter(|step| is_confirmation(step)).for_each(|step| self.take_step(0, &step));
     }
 
-    /// Sets a cell of the class list, and adds its column if necessary. Row 0 is the first student's.
+    /// Sets a cell of the class list, and adds its column if necessary. Row 0 is the first
+    /// student's.
     pub(super) fn set_cell(&self, row: usize, heading: &str, text: &str) {
         let list = self.read("list.csv");
         let mut rows = list.lines().map(|line| line.split(',').collect_vec()).collect_vec();

@@ -122,7 +122,8 @@ fn render_document(name: &str, heading: Heading, body: &Markup) -> Vec<u8> {
     page.into_string().into_bytes()
 }
 
-/// Names the student's submission, and explains why the final points differ from those of its tests.
+/// Names the student's submission, and explains why the final points differ from those of its
+/// tests.
 fn render_score_adjustments(score: &FinalScore) -> Markup {
     let adjustments = score.describe_adjustments();
     html! {
