@@ -108,7 +108,8 @@ fn assert_same_points(archive: &str, moves_tables: bool) {
         "grade-all in --out=grades --lab=2026-kvsrv1 --policy=policy.toml --class=class.csv",
     );
     // This shard has no submissions, so the upload that Cy's choice passes over is not built.
-    run(&lab, 0, &format!("{command} --shard=9/9"));
+    let without_grading = format!("{command} --shard=9/9");
+    run(&lab, 0, &without_grading);
     assert_eq!(imported(), [expected[0], expected[1], expected[3]]);
     let moved = fs::read_to_string(path("grades/outdated/1/grades.csv")).ok();
     assert_eq!(moved, moves_tables.then_some(table));
@@ -121,6 +122,6 @@ fn assert_same_points(archive: &str, moves_tables: bool) {
     assert_eq!(imported(), expected);
 
     fs::create_dir(path("in/clarkcy_503_9006_lab-2")).expect("a folder");
-    run(&lab, 0, command);
+    run(&lab, 0, &without_grading);
     assert_eq!(imported(), [expected[0], expected[1], expected[3]]);
 }
