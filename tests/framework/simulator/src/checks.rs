@@ -81,7 +81,7 @@ struct ChecksState {
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<(BrokenRule, Proof)>>,
     first_warning: OnceLock<BrokenRule>,
-    /// The message about the first server that has crashed without ever having saved its term.
+    /// The message about the first server that has restarted without ever having saved its term.
     unsaved_state: OnceLock<String>,
     explainers: Mutex<Vec<PossibleCauseFn>>,
     advisers: Mutex<Vec<SkippedChecksFn>>,
@@ -331,6 +331,12 @@ mod tests {
         Event { line: 1, fields: fields.as_object().expect("an event is an object").clone().into() }
     }
 
+    fn restart_server_0(checks: &Checks) {
+        for name in ["crash", "start"] {
+            checks.observe(&event(&json!({"topic": "CRASH", "event": name, "server": "0"})));
+        }
+    }
+
     /// A warning fails a strict run, but no other run. Each problem in this test is only inferred
     /// or is not a safety violation, so the course's tests would not notice it.
     #[test]
@@ -392,7 +398,7 @@ mod tests {
             checks.register_server_storage("0", move || SaveCounts::from(saves));
             checks.report_warning("RequestVote 2", "server 0 voted twice".to_owned());
             checks.check_get_state_result("0", 3, false);
-            checks.observe(&event(&json!({"topic": "CRASH", "event": "crash", "server": "0"})));
+            restart_server_0(&checks);
             assert_eq!(checks.unsaved_state().is_some(), is_found, "{saves} saves");
             assert_eq!(checks.warning(), Some("server 0 voted twice"));
             assert!(!checks.has_violation());
@@ -400,7 +406,7 @@ mod tests {
     }
 
     /// A violated invariant ends the run, even if only the server's storage shows the violation.
-    /// Here a server crashes without ever having saved its term.
+    /// Here a server restarts without ever having saved its term.
     #[tokio::test(start_paused = true)]
     async fn a_violation_wakes_the_run() {
         let checks = Checks::new(true);
@@ -408,8 +414,7 @@ mod tests {
         checks.check_get_state_result("0", 3, false);
         let violated = || tokio::time::timeout(Duration::from_secs(1), checks.wait_for_violation());
         violated().await.expect_err("nothing is wrong");
-        let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
-        checks.observe(&event(&crash));
+        restart_server_0(&checks);
         violated().await.expect("the run hears of it");
         assert!(
             checks.take_violation().is_some_and(|broken| broken.message.contains("never saved"))

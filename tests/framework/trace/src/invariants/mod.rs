@@ -156,8 +156,12 @@ impl Invariants {
         if !self.is_from_current_incarnation(&state) {
             return None;
         }
-        self.monotonic
-            .observe(&state)
+        // A server comes up before the test records its start. If it has never saved anything, that
+        // is the cause of whatever else this event violates.
+        (state.what == EventKind::ComesUp)
+            .then(|| self.persisted.check_saved_before_restart(&state.who, state.server))
+            .flatten()
+            .or_else(|| self.monotonic.observe(&state))
             .or_else(|| self.election_safety.check_vote(&state))
             .or_else(|| leader_completeness::check_granted_vote(&state))
             .or_else(|| self.check_elected_leader(&state))
@@ -208,7 +212,7 @@ impl Invariants {
         })
     }
 
-    /// Updates all checks for a server that crashes or restarts. Returns a violation if it crashes
+    /// Updates all checks for a server that crashes or restarts. Returns a violation if it restarts
     /// after taking part in a term without ever having saved anything.
     fn handle_crash_event(&mut self, event: &dyn Fields) -> Option<Violation> {
         let server = event.text(Name::Server)?;
@@ -231,11 +235,12 @@ impl Invariants {
         self.leader_append_only.record_crash(&who);
         self.committed.record_crash(&who);
         if EventKind::from_event(event) != EventKind::Crashes {
-            return None;
+            return self.persisted.check_saved_before_restart(&who, server);
         }
         self.monotonic.record_crash(&who);
         self.incarnations.insert(who.server, 0);
-        self.persisted.check_saved_before_crash(&who, server, said)
+        self.persisted.record_crash(&who, said);
+        None
     }
 
     /// Records that a server's disk was replaced with an empty one. The server still must not vote

@@ -8,8 +8,8 @@
 //! servers' own reports, the violation has nothing to do with persistence.
 //!
 //! One check also works for a solution that announces no saves: a server that has taken part in a
-//! term must have saved something before it crashes. State that survives a crash by any means other
-//! than storage would not survive a real crash.
+//! term can restart only if it has saved something before its crash. State that survives a crash by
+//! any means other than storage would not survive a real crash.
 
 use std::collections::VecDeque;
 
@@ -49,6 +49,8 @@ struct ObservedStorage {
     /// Whether the server crashed while it ran on real threads, where the exact moment of a crash
     /// is not known. Its stored state is then unknown until it restarts.
     is_unknown: bool,
+    /// The term in which the server crashed most recently, if it had never saved anything.
+    unsaved_term: Option<u64>,
     /// The server's state in memory, whether saved or not.
     held: SavedState,
 }
@@ -100,6 +102,7 @@ impl PersistenceCheck {
                     replaced,
                     left,
                     is_unknown: false,
+                    unsaved_term: None,
                     held,
                 };
                 self.storages.insert(who.server, storage);
@@ -160,18 +163,22 @@ impl PersistenceCheck {
         }
     }
 
-    /// Checks that a server that crashed in `term` has saved something.
-    pub(super) fn check_saved_before_crash(
-        &mut self,
+    /// Records that a server has crashed in `term`. A server that never restarts needs no storage,
+    /// so the crash itself violates nothing.
+    pub(super) fn record_crash(&mut self, who: &NumericServerId, term: u64) {
+        if let Some(storage) = self.storages.get_mut(who.server) {
+            storage.unsaved_term = (term > 0 && (storage.saves)().saves == 0).then_some(term);
+        }
+    }
+
+    /// Checks that a server that restarts had saved something before its crash.
+    pub(super) fn check_saved_before_restart(
+        &self,
         who: &NumericServerId,
         server: &str,
-        term: u64,
     ) -> Option<Violation> {
-        let seen = (self.storages.get(who.server)?.saves)();
-        if seen.saves > 0 || term == 0 {
-            return None;
-        }
-        violation!("server {server} crashes in term {term}, but has never saved anything")
+        let term = self.storages.get(who.server)?.unsaved_term?;
+        violation!("server {server} restarts after term {term}, but has never saved anything")
     }
 
     /// Checks that a server starts with the state that its last incarnation saved.

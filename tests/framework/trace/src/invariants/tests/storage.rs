@@ -145,17 +145,18 @@ fn after_a_crash_on_real_threads_the_restart_state_is_not_checked() {
 }
 
 #[test]
-fn an_active_server_must_have_saved_before_it_crashes() {
-    let crash = event_from_json(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
-    let crashes = |saves: u64, term: u64| {
+fn an_active_server_must_have_saved_before_it_restarts() {
+    let event = |name| event_from_json(&json!({"topic": "CRASH", "event": name, "server": "0"}));
+    let restarts = |saves: u64, term: u64| {
         let mut invariants = Invariants::default();
         invariants.register_storage("0", Arc::new(move || saves.into()));
         invariants.check_reported_state("0", term, false);
-        Some(invariants.observe(&crash)?.rule)
+        assert_eq!(invariants.observe(&event("crash")), None, "it may never restart");
+        Some(invariants.observe(&event("start"))?.rule)
     };
-    assert_eq!(crashes(1, 3), None);
-    assert_eq!(crashes(0, 0), None, "nothing has happened yet");
-    assert_eq!(crashes(0, 3), PERSISTENCE_RULE);
+    assert_eq!(restarts(1, 3), None);
+    assert_eq!(restarts(0, 0), None, "nothing has happened yet");
+    assert_eq!(restarts(0, 3), PERSISTENCE_RULE);
 }
 
 #[test]
