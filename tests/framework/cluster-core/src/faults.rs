@@ -24,9 +24,17 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// `moment` is the end of the point's name, e.g. `at step 2`.
     pub fn mark_fault_point(&self, moment: &str) {
         for i in (0..self.len()).filter(|&i| self.is_alive(i) && self.is_connected(i)) {
-            let fault = self.sim.fault_at(&format!("{} {moment}", self.name(i)));
-            self.inject_server_fault(i, fault);
+            self.inject_fault_if_scheduled(i, moment);
         }
+    }
+
+    /// Injects the fault that the schedule has for server `i` at the point whose name ends with
+    /// `moment`. Returns whether there is one.
+    pub(super) fn inject_fault_if_scheduled(&self, i: usize, moment: &str) -> bool {
+        let moment = format!("{} {moment}", self.name(i));
+        let Some(fault) = self.sim.fault_at(&moment) else { return false };
+        self.inject_server_fault(i, fault, &moment);
+        true
     }
 
     /// Returns a function that acts as a weak handle to this group, for tasks that must not keep it
@@ -52,26 +60,69 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             tokio::time::sleep(ROUND_TRIP_TIME).await;
             let Some(cluster) = group() else { return };
             if cluster.slots.lock().list[i].incarnation == incarnation && cluster.is_alive(i) {
-                let fault = cluster.sim.fault_at(&format!("{} soon {moment}", cluster.name(i)));
-                cluster.inject_server_fault(i, fault);
+                cluster.inject_fault_if_scheduled(i, &format!("soon {moment}"));
             }
         });
     }
 
-    /// Restarts or reconnects server `i` after `time`, unless it has been crashed, connected or
-    /// disconnected in the meantime. Does nothing if `time` is `None`.
-    pub(super) fn recover_later(&self, i: usize, time: Option<Duration>) {
-        let Some(time) = time else { return };
-        self.slots.lock().list[i].is_recovery_planned = true;
-        let (group, changes) = (self.weak_handle(), self.connection_change_count(i));
+    /// Applies a fault to server `i`, and plans its end if it is temporary. `moment` is the fault's
+    /// subject in the schedule.
+    fn inject_server_fault(&self, i: usize, fault: Fault, moment: &str) {
+        match fault {
+            Fault::Crash(_) => self.crash_with_deferred_kill(i),
+            Fault::NewDisk(_) => {
+                self.crash_with_deferred_kill(i);
+                self.replace_disk(i);
+            }
+            Fault::Cut(_) => self.disconnect(i),
+            Fault::Restart => self.restart_server(i),
+            Fault::Reconnect => self.connect(i),
+        }
+        if let Fault::Crash(Some(time)) | Fault::NewDisk(time) = fault {
+            self.slots.lock().list[i].recovery.restarts = true;
+            let incarnation = self.incarnation(i);
+            self.end_fault_later((moment, fault), time, move |cluster| {
+                let is_same_crash = cluster.incarnation(i) == incarnation && !cluster.is_alive(i);
+                is_same_crash.then(|| cluster.end_crash(i))
+            });
+        } else if let Fault::Cut(Some(time)) = fault {
+            self.slots.lock().list[i].recovery.reconnects = true;
+            let changes = self.connection_change_count(i);
+            self.end_fault_later((moment, fault), time, move |cluster| {
+                (cluster.connection_change_count(i) == changes).then(|| cluster.connect(i))
+            });
+        }
+    }
+
+    /// Calls `end` after `time`. It returns `None` if the fault has already been ended or replaced.
+    fn end_fault_later(
+        &self,
+        (moment, fault): (&str, Fault),
+        time: Duration,
+        end: impl FnOnce(&Self) -> Option<()> + Send + 'static,
+    ) {
+        let (group, moment) = (self.weak_handle(), moment.to_owned());
         tokio::spawn(async move {
             tokio::time::sleep(time).await;
-            let Some(cluster) = group() else { return };
-            if cluster.connection_change_count(i) != changes {
-                return;
+            if let Some(cluster) = group()
+                && end(&cluster).is_none()
+            {
+                cluster.sim.record_interrupted_fault(&moment, fault);
             }
-            if cluster.is_alive(i) { cluster.connect(i) } else { cluster.restart_server(i) }
         });
+    }
+
+    /// Restarts server `i` after a temporary crash. A cut that began during the crash goes on.
+    fn end_crash(&self, i: usize) {
+        let changes = self.connection_change_count(i);
+        let recovery = std::mem::take(&mut self.slots.lock().list[i].recovery);
+        self.restart_server(i);
+        if recovery.stays_cut_off {
+            self.disconnect(i);
+            // It is still the same cut, so a temporary one must end as planned.
+            let slot = &mut self.slots.lock().list[i];
+            (slot.changes, slot.recovery.reconnects) = (changes, recovery.reconnects);
+        }
     }
 
     /// Returns how often server `i` has been connected or disconnected.
@@ -80,7 +131,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Restarts server `i`, if the test has provided a function for that.
-    pub(super) fn restart_server(&self, i: usize) {
+    fn restart_server(&self, i: usize) {
         let reviver = self.slots.lock().reviver.clone();
         if let Some(revive) = reviver {
             revive(i);
@@ -98,9 +149,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             let (group, sim, fault) = (self.weak_handle(), self.sim.clone(), *fault);
             tokio::spawn(async move {
                 sim.wait_until_due(&due).await;
-                if !group().is_some_and(|cluster| cluster.inject_timed_fault(target, fault)) {
-                    sim.record_action_outcome(&due, DecisionOutcome::Redundant);
-                }
+                let inject = |cluster: Self| cluster.inject_timed_fault(target, fault, &due.moment);
+                sim.record_action_outcome(&due, group().map_or(DecisionOutcome::Redundant, inject));
             });
         }
         if let Some(at) = self.sim.search_start_time() {
@@ -114,28 +164,36 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Injects a fault, and returns whether it has changed anything or will do so when it ends.
-    fn inject_timed_fault(&self, target: FaultTarget, fault: Fault) -> bool {
+    /// Injects a fault. It is redundant unless it changes something now, or will when it ends.
+    fn inject_timed_fault(
+        &self,
+        target: FaultTarget,
+        fault: Fault,
+        moment: &str,
+    ) -> DecisionOutcome {
         let conditions = || (0..self.len()).map(|i| self.condition_of(i)).collect::<Vec<_>>();
         let before = conditions();
-        match target {
-            FaultTarget::Server(i) => self.inject_server_fault(i, Some(fault)),
-            FaultTarget::Link(i, j) => self.inject_link_fault((i, j), fault),
+        match (target, fault) {
+            (FaultTarget::Server(i), _) => self.inject_server_fault(i, fault, moment),
+            (FaultTarget::Link(i, j), Fault::Cut(time)) => self.cut_link((i, j), time, moment),
+            (FaultTarget::Link(i, j), Fault::Reconnect) => self.set_link_enabled(i, j, true),
+            _ => return DecisionOutcome::Refused("a link can only be cut or reconnected".into()),
         }
-        matches!(fault, Fault::Crash(Some(_)) | Fault::Cut(Some(_)) | Fault::NewDisk(_))
-            || conditions() != before
+        let ends = matches!(fault, Fault::Crash(Some(_)) | Fault::Cut(Some(_)) | Fault::NewDisk(_));
+        if ends || conditions() != before {
+            DecisionOutcome::Done(String::new())
+        } else {
+            DecisionOutcome::Redundant
+        }
     }
 
     /// Returns everything about server `i` that a fault can change.
     fn condition_of(&self, i: usize) -> ServerCondition {
-        let reaches = |&j: &usize| {
-            self.is_alive(j) && self.endpoint_name(i, j).is_some_and(|end| self.net.is_enabled(end))
-        };
+        let reaches = |&j: &usize| self.is_alive(j) && self.is_link_enabled(i, j);
         let running = self.is_alive(i).then(|| {
             (self.incarnation(i), self.is_connected(i), (0..self.len()).filter(reaches).collect())
         });
-        let is_recovery_planned = self.slots.lock().list[i].is_recovery_planned;
-        ServerCondition { running, is_recovery_planned }
+        ServerCondition { running, recovery: self.slots.lock().list[i].recovery }
     }
 
     /// Returns the server (`0`) or the link (`0 to 2`) that a line of a schedule refers to, or
@@ -148,24 +206,18 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Cuts or restores a link. A server that restarts or is reconnected gets all its links back.
-    fn inject_link_fault(&self, (i, j): (usize, usize), fault: Fault) {
-        let is_cut = matches!(fault, Fault::Crash(_) | Fault::Cut(_));
-        let (from, to) = (self.name(i), self.name(j));
-        tracing::trace!(target: "tests", topic = "NET", from, to, "{}", if is_cut { "link cut" } else { "link restored" });
-        self.set_link_enabled(i, j, !is_cut);
-        if let Fault::Cut(Some(time)) = fault {
-            let (group, changes) =
-                (self.weak_handle(), [i, j].map(|i| self.connection_change_count(i)));
-            tokio::spawn(async move {
-                tokio::time::sleep(time).await;
-                if let Some(cluster) = group()
-                    && [i, j].map(|i| cluster.connection_change_count(i)) == changes
-                {
-                    cluster.inject_link_fault((i, j), Fault::Reconnect);
-                }
-            });
-        }
+    /// Cuts a link, for `time` if that is given. A server that restarts or is reconnected gets all
+    /// its links back.
+    fn cut_link(&self, (i, j): (usize, usize), time: Option<Duration>, moment: &str) {
+        self.set_link_enabled(i, j, false);
+        let Some(time) = time else { return };
+        let changes = move |cluster: &Self| [i, j].map(|i| cluster.connection_change_count(i));
+        let before = changes(self);
+        self.end_fault_later((moment, Fault::Cut(Some(time))), time, move |cluster| {
+            let is_same_cut = changes(cluster) == before && !cluster.is_link_enabled(i, j);
+            let are_connected = cluster.is_connected(i) && cluster.is_connected(j);
+            is_same_cut.then(|| cluster.set_link_enabled(i, j, are_connected))
+        });
     }
 }
 
@@ -174,7 +226,18 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 struct ServerCondition {
     /// A live server's incarnation, whether it is connected, and the live servers that it reaches.
     running: Option<(u64, bool, Vec<usize>)>,
-    is_recovery_planned: bool,
+    recovery: PlannedRecovery,
+}
+
+/// What is still to happen when a server's temporary faults end.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(super) struct PlannedRecovery {
+    /// Whether a temporary crash is still to end.
+    pub(super) restarts: bool,
+    /// Whether a temporary cut is still to end.
+    pub(super) reconnects: bool,
+    /// Whether the server was cut off during a temporary crash, so that the cut outlasts the crash.
+    pub(super) stays_cut_off: bool,
 }
 
 /// The server, or the link from one server to another, that a scheduled fault affects.

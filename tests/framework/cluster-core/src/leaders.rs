@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
-use super::Cluster;
+use super::{Cluster, trace_link_change};
 
 /// The interval at which these functions look at the servers.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -48,6 +48,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub async fn isolate_follower(&self) -> usize {
         let follower = self.cut_off_follower().await;
         let resume = self.net.suspend_server(self.name(follower));
+        trace_link_change(format_args!("no client or group reaches {}", self.name(follower)));
         if let Some(server) = &mut self.slots.lock().list[follower].living {
             server.resume = Some(Box::new(resume));
         }
@@ -58,7 +59,10 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// its state. Skips the test if it is not elected.
     pub async fn catch_up_and_promote(&self, i: usize) {
         let resume = self.slots.lock().list[i].living.as_mut().and_then(|it| it.resume.take());
-        resume.into_iter().for_each(|resume| resume());
+        if let Some(resume) = resume {
+            resume();
+            trace_link_change(format_args!("clients and groups reach {} again", self.name(i)));
+        }
         for attempt in 0..=PROMOTION_ATTEMPTS_MAX {
             self.connect_all();
             if self.settled_leader().await == Some(i) {

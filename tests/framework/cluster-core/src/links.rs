@@ -1,17 +1,27 @@
 //! Manages connectivity: links between servers, partitions, and the clerks' RPC endpoints.
 
+use std::fmt::Display;
+
 use labrpc::End;
 use rand::{rngs::SmallRng, seq::SliceRandom};
 
 use super::Cluster;
+
+/// Traces a change of the links of a client, or of the links between groups. `text` describes it.
+pub fn trace_link_change(text: impl Display) {
+    tracing::trace!(target: "tests", topic = "NET", %text, "links change");
+}
 
 impl<R: Clone + Send + 'static> Cluster<R> {
     /// Connects server `i` to every connected server.
     pub fn connect(&self, i: usize) {
         self.set_connected(i, true);
         for j in (0..self.len()).filter(|&j| self.is_connected(j)) {
-            self.set_link_enabled(i, j, true);
-            self.set_link_enabled(j, i, true);
+            // The tasks of a crashed instance may still be running, and must stay cut off.
+            for (from, to) in [(i, j), (j, i)] {
+                let has_crashed = self.slots.lock().list[from].has_crashed;
+                self.enable_endpoint(from, to, !has_crashed);
+            }
         }
     }
 
@@ -19,13 +29,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn disconnect(&self, i: usize) {
         self.set_connected(i, false);
         self.cut_links(i);
+        let recovery = &mut self.slots.lock().list[i].recovery;
+        recovery.stays_cut_off = recovery.restarts;
     }
 
     pub(crate) fn cut_links(&self, i: usize) {
-        for j in 0..self.len() {
-            self.set_link_enabled(i, j, false);
-            self.set_link_enabled(j, i, false);
-        }
+        (0..self.len()).for_each(|j| self.set_link_enabled_both_ways(i, j, false));
     }
 
     /// Marks server `i` as connected or disconnected and traces the change. Does not change any
@@ -35,14 +44,29 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         tracing::trace!(target: "tests", topic = "NET", server = self.name(i), "{what}");
         let slot = &mut self.slots.lock().list[i];
         (slot.connected, slot.changes) = (connected, slot.changes + 1);
-        slot.is_recovery_planned = false;
+        (slot.recovery.reconnects, slot.recovery.stays_cut_off) = (false, false);
+    }
+
+    /// Lets the requests from server `i` reach server `j` and their replies return, or cuts that
+    /// link, and traces the change. This also works if one of the servers is disconnected.
+    pub fn set_link_enabled(&self, i: usize, j: usize, enabled: bool) {
+        if i != j && self.is_link_enabled(i, j) != enabled {
+            let what = if enabled { "link restored" } else { "link cut" };
+            tracing::trace!(target: "tests", topic = "NET", from = self.name(i), to = self.name(j), "{what}");
+        }
+        self.enable_endpoint(i, j, enabled);
+    }
+
+    pub(crate) fn is_link_enabled(&self, i: usize, j: usize) -> bool {
+        self.slots.lock().list[i].enabled[j]
     }
 
     /// Enables or disables the RPC endpoint from server `i` to server `j`, if server `i` has ever
-    /// been started.
-    pub fn set_link_enabled(&self, i: usize, j: usize, enabled: bool) {
+    /// been started. The caller must trace the change.
+    fn enable_endpoint(&self, i: usize, j: usize, enabled: bool) {
         if let Some(name) = self.endpoint_name(i, j) {
             self.net.enable(name, enabled);
+            self.slots.lock().list[i].enabled[j] = enabled;
         }
     }
 
@@ -73,8 +97,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Enables or disables the link between servers `i` and `j` in both directions.
     fn set_link_enabled_both_ways(&self, i: usize, j: usize, enabled: bool) {
-        self.set_link_enabled(i, j, enabled);
-        self.set_link_enabled(j, i, enabled);
+        self.enable_endpoint(i, j, enabled);
+        self.enable_endpoint(j, i, enabled);
     }
 
     /// Creates disabled RPC endpoints for a new clerk, one to every server, in random order. They
@@ -94,16 +118,36 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Sets the name under which a clerk's calls are reported from now on.
     pub fn set_clerk_name(&self, clerk: u64, name: &str) {
         (0..self.len()).for_each(|i| self.net.set_owner(self.clerk_endpoint_name(clerk, i), name));
+        self.slots.lock().clerk_names.insert(clerk, name.to_owned());
     }
 
     /// Lets a clerk reach these servers.
     pub fn connect_clerk(&self, clerk: u64, to: &[usize]) {
         to.iter().for_each(|&i| self.net.enable(self.clerk_endpoint_name(clerk, i), true));
+        self.trace_links_of_clerk(clerk);
     }
 
     /// Disconnects a clerk from these servers. Calls in progress fail.
     pub fn disconnect_clerk(&self, clerk: u64, from: &[usize]) {
         from.iter().for_each(|&i| self.net.enable(self.clerk_endpoint_name(clerk, i), false));
+        self.trace_links_of_clerk(clerk);
+    }
+
+    /// Traces which servers a clerk reaches, unless it still reaches all of them.
+    fn trace_links_of_clerk(&self, clerk: u64) {
+        let reaches = |&i: &usize| self.net.is_enabled(self.clerk_endpoint_name(clerk, i));
+        let reached: Vec<_> = (0..self.len()).filter(reaches).map(|i| self.name(i)).collect();
+        let mut slots = self.slots.lock();
+        let was_restricted = slots.restricted_clerks.remove(&clerk);
+        if reached.len() < slots.list.len() {
+            slots.restricted_clerks.insert(clerk);
+        } else if !was_restricted {
+            return;
+        }
+        let name = slots.clerk_names.get(&clerk).cloned().unwrap_or_default();
+        drop(slots);
+        let servers = if reached.is_empty() { "no server".to_owned() } else { reached.join(", ") };
+        trace_link_change(format_args!("{name} reaches {servers}"));
     }
 
     /// Returns the name of a clerk's RPC endpoint to server `i`.

@@ -4,7 +4,6 @@
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use raft_storage::persister::Persister;
-use simulator::Fault;
 
 use super::{Cluster, storage};
 
@@ -59,11 +58,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 cluster.crash_with_deferred_kill(i);
             } else if is_alive {
                 let moment = format!("after save {}", storage.saves());
-                let fault = sim.fault_at(&format!("{} {moment}", cluster.name(i)));
-                if fault.is_none() {
+                if !cluster.inject_fault_if_scheduled(i, &moment) {
                     cluster.allow_fault_after_round_trip(i, moment);
                 }
-                cluster.inject_server_fault(i, fault);
             }
         });
     }
@@ -77,33 +74,10 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Discards everything that server `i`, which must be down, has saved.
-    fn replace_disk(&self, i: usize) {
+    pub(super) fn replace_disk(&self, i: usize) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "new disk");
         self.referee.observe_crash(i, false);
         self.slots.lock().list[i].persister = Some(storage::empty_persister());
         self.replace_persister_with_copy(i);
-    }
-
-    /// Applies the fault, if there is one, to server `i`. If the fault is temporary, also schedules
-    /// the server's recovery.
-    pub(super) fn inject_server_fault(&self, i: usize, fault: Option<Fault>) {
-        match fault {
-            None => {}
-            Some(Fault::Crash(time)) => {
-                self.crash_with_deferred_kill(i);
-                self.recover_later(i, time);
-            }
-            Some(Fault::NewDisk(time)) => {
-                self.crash_with_deferred_kill(i);
-                self.replace_disk(i);
-                self.recover_later(i, Some(time));
-            }
-            Some(Fault::Cut(time)) => {
-                self.disconnect(i);
-                self.recover_later(i, time);
-            }
-            Some(Fault::Restart) => self.restart_server(i),
-            Some(Fault::Reconnect) => self.connect(i),
-        }
     }
 }

@@ -311,6 +311,21 @@ async fn a_server_recovers_once_from_a_temporary_fault() {
     }
 }
 
+/// A temporary crash ends even if the server is reconnected or cut off in the meantime. Such a cut
+/// outlasts the crash, and a temporary one ends at its own time.
+#[tokio::test(start_paused = true)]
+async fn a_temporary_crash_ends_despite_other_faults() {
+    let crashes: String = (0..3).map(|i| format!("{i} at 10 ms: crash for 100 ms\n")).collect();
+    let others = "0 at 20 ms: reconnect\n1 at 20 ms: cut\n2 at 20 ms: cut for 200 ms\n";
+    let (group, ends) = start_restartable_group(&Sim::new_with_schedule(&(crashes + others)), 4);
+    sleep(50 * MILLISECOND).await;
+    assert!(!group.net.is_enabled(group.endpoint_name(0, 3).expect("it has been started")));
+    sleep(100 * MILLISECOND).await;
+    assert_eq!(alive_and_connected_flags(&group), [(true, true), (true, false), (true, false)]);
+    sleep(100 * MILLISECOND).await;
+    assert_eq!(servers_that_answer(&ends[3]).await, [0, 2, 3]);
+}
+
 /// A server that is cut off can neither send nor receive. Every server calls every server.
 #[tokio::test(start_paused = true)]
 async fn links_are_cut_in_both_directions() {

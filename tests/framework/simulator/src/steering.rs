@@ -88,6 +88,14 @@ impl Sim {
         }
     }
 
+    /// Records that a temporary fault has not ended as planned. `moment` is its subject in the
+    /// schedule, such as `1 after save 17`.
+    pub fn record_interrupted_fault(&self, moment: &str, fault: Fault) {
+        if let Some(played) = self.followed_schedule() {
+            played.record_interrupted_fault(moment, fault);
+        }
+    }
+
     /// Returns the start time of a search that begins in the middle of a run. Server faults are
     /// possible immediately at that time.
     pub fn search_start_time(&self) -> Option<Duration> {
@@ -95,22 +103,21 @@ impl Sim {
     }
 
     /// Returns each client with its scheduled calls, in order of time. The clients are in the order
-    /// of their first calls, which gives them their numbers in the run. The exceptions are `extra
-    /// client`, `extra client 2` and so on, which `lab play` adds. They come last and in this
-    /// order, so that adding one changes no other client's number.
+    /// of [`Schedule::client_names`](run_protocol::schedule::Schedule::client_names).
     pub fn scheduled_calls_by_client(&self) -> Vec<(String, Vec<(TimedAction, String)>)> {
-        let mut clients: Vec<(String, Vec<(TimedAction, String)>)> = Vec::new();
-        let mut timetable = self.timed_actions();
-        timetable.sort_by_key(|due| (extra_client_number(&due.subject), due.at));
-        for due in timetable {
-            let TimedActionKind::Call(text) = &due.act else { continue };
-            let (subject, call) = (due.subject.clone(), (due.clone(), text.clone()));
-            match clients.iter_mut().find(|(client, _)| *client == subject) {
-                Some((_, calls)) => calls.push(call),
-                None => clients.push((subject, vec![call])),
-            }
-        }
-        clients
+        let Some(played) = self.followed_schedule() else { return Vec::new() };
+        let mut timetable = played.timed_actions();
+        timetable.sort_by_key(|due| due.at);
+        let with_calls = |client: &str| {
+            let calls = timetable.iter().filter_map(|due| match &due.act {
+                TimedActionKind::Call(text) if due.subject == client => {
+                    Some((due.clone(), text.clone()))
+                }
+                _ => None,
+            });
+            (client.to_owned(), calls.collect())
+        };
+        played.schedule.client_names().into_iter().map(with_calls).collect()
     }
 
     /// Fails the run because the test does not understand a scheduled call. `lab play` shows `why`
@@ -125,13 +132,18 @@ impl Sim {
     }
 
     /// Returns the duration of a test that only follows a schedule. It is long enough to show the
-    /// effects of the last action.
+    /// effects of the last action, or of the end of a temporary fault.
     pub fn scheduled_test_duration(&self) -> Duration {
         /// The minimum duration of the test.
         const DURATION_MIN: Duration = Duration::from_millis(2500);
         /// How long the test continues after the schedule's last action.
         const TIME_AFTER_LAST_ACTION: Duration = Duration::from_millis(1500);
-        let last = self.timed_actions().iter().map(|due| due.at).max().unwrap_or_default();
+        /// Waiting for a later action would exceed the test's time limit of two minutes.
+        const LAST_ACTION_MAX: Duration = Duration::from_secs(118);
+        let decisions = self.followed_schedule().map_or(&[][..], |it| it.schedule.decisions());
+        let timed = decisions.iter().filter_map(|it| Some((it.subject_and_time()?.1, it.time)));
+        let moments = timed.flat_map(|(at, duration)| [at, at + duration]);
+        let last = moments.filter(|at| *at <= LAST_ACTION_MAX).max().unwrap_or_default();
         // Round up to half a second, so that the end of the run does not move with every added
         // action.
         DURATION_MIN.max(Duration::from_secs_f64(
@@ -182,12 +194,6 @@ impl Sim {
             scheduler.inject_only_into_faulty_runs();
         }
     }
-}
-
-/// Returns 1 for `extra client`, 2 for `extra client 2` and so on, and `None` for any other name.
-fn extra_client_number(name: &str) -> Option<u64> {
-    let number = name.strip_prefix("extra client")?;
-    if number.is_empty() { Some(1) } else { number.trim().parse().ok() }
 }
 
 #[cfg(test)]

@@ -1,31 +1,45 @@
-//! Follows which links between servers a partition or a schedule has cut.
+//! Follows which servers are disconnected, and which links between servers are cut.
 
 use std::collections::BTreeSet;
 
 use crate::{Event, EventKind};
 
-/// The links that are cut at some moment of a run. A server that is disconnected as a whole has
-/// events of its own, and does not appear here.
+/// The state of the links at some moment of a run. A link is a sender and a receiver.
+#[derive(Default)]
 pub(crate) struct CutLinks<'a> {
     /// The servers by their numbers, which is how a partition names them. It is empty if the run has
     /// several groups, because the numbers are then ambiguous.
     numbered: &'a [&'a str],
-    /// The sender and the receiver of each link that is cut.
-    pub(crate) cut: BTreeSet<(&'a str, &'a str)>,
+    /// The links that were cut one by one, or by a partition.
+    cut: BTreeSet<(&'a str, &'a str)>,
+    /// The servers that were disconnected as a whole.
+    disconnected: BTreeSet<&'a str>,
+    /// The links that were restored since either of their servers was last disconnected.
+    opened: BTreeSet<(&'a str, &'a str)>,
+    /// The servers that the observed events have named.
+    seen: BTreeSet<&'a str>,
 }
 
 impl<'a> CutLinks<'a> {
     pub(crate) fn new(numbered: &'a [&'a str]) -> Self {
-        CutLinks { numbered, cut: BTreeSet::new() }
+        CutLinks { numbered, ..CutLinks::default() }
     }
 
     /// Observes an event, and returns whether it may have changed a link.
     pub(crate) fn observe(&mut self, event: &'a Event) -> bool {
+        let server = event.server();
+        let is_first = self.seen.insert(server);
         match event.kind() {
             EventKind::Link { from, to } => self.set(from, to, event.name() == "link cut"),
-            // Connecting a server restores all of its links.
+            // A harness disconnects a server before it first starts it, which is not a fault.
+            EventKind::Disconnects if !is_first => {
+                self.disconnected.insert(server);
+                self.opened.retain(|&(from, to)| from != server && to != server);
+            }
+            // Connecting a server restores its links to all connected servers.
             EventKind::Connects => {
-                self.cut.retain(|(from, to)| ![*from, *to].contains(&event.server()));
+                self.disconnected.remove(server);
+                self.cut.retain(|&(from, to)| from != server && to != server);
             }
             EventKind::Partition { one, other } => {
                 let sides = [one, other].map(|side| self.servers_of_side(side));
@@ -40,16 +54,28 @@ impl<'a> CutLinks<'a> {
         true
     }
 
-    /// Returns whether neither direction between two servers is cut.
-    pub(crate) fn are_linked(&self, one: &str, other: &str) -> bool {
-        !self.cut.contains(&(one, other)) && !self.cut.contains(&(other, one))
+    /// Returns whether a server is disconnected, and none of its links has been restored since.
+    pub(crate) fn is_cut_off(&self, server: &str) -> bool {
+        self.disconnected.contains(server)
+            && self.opened.iter().all(|&(from, to)| from != server && to != server)
+    }
+
+    /// Returns whether a link is cut for another reason than that one of its servers is cut off.
+    pub(crate) fn is_cut(&self, from: &str, to: &str) -> bool {
+        let has_few_links = |name| self.disconnected.contains(name) && !self.is_cut_off(name);
+        self.cut.contains(&(from, to))
+            || from != to
+                && [from, to].into_iter().any(has_few_links)
+                && !self.opened.contains(&(from, to))
     }
 
     fn set(&mut self, from: &'a str, to: &'a str, is_cut: bool) {
         if is_cut {
             self.cut.insert((from, to));
-        } else {
+            self.opened.remove(&(from, to));
+        } else if from != to {
             self.cut.remove(&(from, to));
+            self.opened.insert((from, to));
         }
     }
 

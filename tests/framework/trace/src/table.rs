@@ -126,8 +126,11 @@ events! {
         /// The test cuts a server off.
         Disconnects = "disconnect", effect: Start, sentence: "{server} is cut off", plural: "are cut off";
         /// The link from one server to another is cut or restored. While it is cut, the requests in
-        /// that direction and their replies are lost.
-        Link { from: &'a str, to: &'a str } = "link cut" | "link restored", label: "{event}: {from} → {to}";
+        /// that direction and their replies are lost. It can be restored for a disconnected server.
+        Link { from: &'a str, to: &'a str } = "link cut" | "link restored", effect: Step,
+            line: "{event}: {from} → {to}", label: "{event}: {from} → {to}", sentence: "{event}: {from} → {to}";
+        /// The test changes which servers a client reaches, or the links between groups.
+        LinksChange { text: &'a str } = "links change", effect: Step, line: "{text}", label: "{text}";
         /// The test partitions the servers into two sets that cannot reach each other.
         Partition { one: &'a str, other: &'a str } = "partition", effect: Step, label: "partition {one} | {other}";
     }
@@ -164,8 +167,9 @@ events! {
             weight: Major, sentence: "the contents of shard {shard} come from {server} to {to}";
         /// A group applies a client's request. Configuration `num` assigns the shard to `owner`.
         Serves { gid: u64, num: u64, shard: u64, owner: u64 } = "served";
-        /// A step of a shard transfer.
-        Moves { gid: u64, num: u64, shard: u64 } = "pulled" | "installed" | "deleted" | "settled";
+        /// A step of a shard transfer, which the receiving group `gid` records.
+        Moves { gid: u64, num: u64, shard: u64 } = "pulled" | "installed" | "deleted" | "settled"
+            => if is_deletion, label: "the previous owner has deleted shard {shard}";
     }
     "PROC", effect: Step => {
         /// A process of a MapReduce job starts.
@@ -219,6 +223,10 @@ events! {
 
 fn is_refused_vote(event: &Event) -> bool {
     event.flag(Name::VoteGranted) != Some(true)
+}
+
+fn is_deletion(event: &Event) -> bool {
+    event.name() == "deleted"
 }
 
 /// Returns whether the event covers more than one log entry.

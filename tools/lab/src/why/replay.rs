@@ -156,6 +156,12 @@ impl ReplayedGroupState {
                     );
                 }
             }
+            // A server that has a link again is no longer cut off from all others.
+            EventKind::Link { from, to } if event.name() == "link restored" => {
+                for server in [from, to].map(|name| self.server_index(name)).into_iter().flatten() {
+                    self.reach[server].cut = None;
+                }
+            }
             EventKind::Delivers { call, .. } => {
                 if let Some(&[_, to]) = self.asked.get(&call) {
                     self.observe(at, Observation::Arrives { call, to });

@@ -100,6 +100,12 @@ impl Decision {
         Some((subject.trim(), parse_duration(moment).ok()?))
     }
 
+    /// Returns whether the decision is a fault of a server or a link that lasts for its duration.
+    pub fn is_temporary_fault(&self) -> bool {
+        use ScheduleAction::{Crash, Cut, NewDisk, Slow};
+        matches!(self.verb, Crash | Cut | NewDisk | Slow)
+    }
+
     /// Parses a line.
     ///
     /// # Errors

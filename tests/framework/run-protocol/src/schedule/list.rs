@@ -1,6 +1,12 @@
 //! A schedule and its file format.
 
-use std::{collections::HashMap, error::Error, fmt, io, path::Path, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    error::Error,
+    fmt, io,
+    path::Path,
+    time::Duration,
+};
 
 use crate::schedule::{Decision, ScheduleAction};
 
@@ -134,6 +140,17 @@ impl Schedule {
         self.servers
     }
 
+    /// Returns the names of the clients in the order of their first calls, which gives them their
+    /// numbers in a run. The exceptions are `extra client`, `extra client 2` and so on, which `lab
+    /// play` adds. They come last and in this order, so that adding one changes no other number.
+    pub fn client_names(&self) -> Vec<&str> {
+        let calls = self.decisions.iter().filter(|call| call.verb == ScheduleAction::Calls);
+        let mut calls: Vec<_> = calls.filter_map(Decision::subject_and_time).collect();
+        calls.sort_by_key(|&(name, at)| (extra_client_number(name), at));
+        let mut seen = HashSet::new();
+        calls.into_iter().map(|(name, _)| name).filter(|name| seen.insert(*name)).collect()
+    }
+
     /// Returns the index and the duration of the decision with this subject and verb, if there is
     /// one.
     pub fn find_decision(&self, about: &str, verb: ScheduleAction) -> Option<(usize, Duration)> {
@@ -148,6 +165,12 @@ impl Schedule {
             .find(|&&place| self.decisions[place].verb == verb)
             .map(|&place| (place, self.decisions[place].time))
     }
+}
+
+/// Returns 1 for `extra client`, 2 for `extra client 2` and so on, and `None` for any other name.
+fn extra_client_number(name: &str) -> Option<u64> {
+    let number = name.strip_prefix("extra client")?;
+    if number.is_empty() { Some(1) } else { number.trim().parse().ok() }
 }
 
 impl fmt::Display for Schedule {

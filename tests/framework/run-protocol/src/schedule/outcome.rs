@@ -13,10 +13,14 @@ pub enum DecisionOutcome {
     Redundant,
     /// The decision took effect. The text is a call's answer, and may be empty.
     Done(String),
-    /// The solution refused the call for this reason, which is not a failure.
+    /// The call or the fault was refused for this reason, which is not a failure.
     Refused(String),
     /// The call had no answer yet, or the message was still being delayed.
     Waiting,
+    /// The temporary fault began, but its time was not up yet.
+    Unfinished,
+    /// The temporary fault began, but another fault or the test ended or replaced it.
+    Interrupted,
     /// The call was not made, because an earlier call of its client had no answer yet.
     Queued,
 }

@@ -5,12 +5,13 @@ use std::{ops::Range, time::Duration};
 use run_protocol::schedule::{Decision, DecisionOutcome, Schedule, ScheduleAction};
 use tokio::time::Instant;
 
+use super::Fault;
 use crate::lock::Lock;
 
 /// A schedule that a run is following, and what has become of its decisions.
 #[derive(Debug)]
 pub(crate) struct FollowedSchedule {
-    pub(super) schedule: Schedule,
+    pub(crate) schedule: Schedule,
     /// The outcome of each decision so far, with the time at which it was recorded.
     outcomes: Lock<Vec<(DecisionOutcome, Duration)>>,
     /// The periods in which a server is slow, each with its index in the schedule.
@@ -78,9 +79,21 @@ impl FollowedSchedule {
         self.outcomes.lock()[place] = (outcome, self.now());
     }
 
+    /// Records that the temporary fault with the subject `about` has not ended as planned.
+    pub(crate) fn record_interrupted_fault(&self, about: &str, fault: Fault) {
+        let verb = match fault {
+            Fault::Crash(_) => ScheduleAction::Crash,
+            Fault::NewDisk(_) => ScheduleAction::NewDisk,
+            _ => ScheduleAction::Cut,
+        };
+        if let Some((place, _)) = self.schedule.find_decision(about, verb) {
+            self.set_outcome(place, DecisionOutcome::Interrupted);
+        }
+    }
+
     /// Returns the outcome of each decision of a run that ends at the time `end`.
     pub(crate) fn outcomes_at_end(&self, end: Duration) -> Vec<DecisionOutcome> {
-        use DecisionOutcome::{Done, Queued, Unreached, Waiting};
+        use DecisionOutcome::{Done, Queued, Unfinished, Unreached, Waiting};
         let outcomes = self.outcomes.lock();
         let all = || self.schedule.decisions().iter().zip(outcomes.iter());
         let client = |call: &Decision| Some(call.subject_and_time()?.0.to_owned());
@@ -92,6 +105,10 @@ impl FollowedSchedule {
                 if *since + decision.time > end =>
             {
                 Waiting
+            }
+            (_, Done(_)) if decision.is_temporary_fault() => {
+                let start = decision.subject_and_time().map_or(*since, |(_, at)| at);
+                if start + decision.time > end { Unfinished } else { outcome.clone() }
             }
             (ScheduleAction::Calls, Unreached) if is_blocked(decision) => Queued,
             _ => outcome.clone(),

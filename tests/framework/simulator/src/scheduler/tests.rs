@@ -236,11 +236,9 @@ async fn a_test_waits_for_the_longest_delayed_message() {
             "{schedule}"
         );
     }
-    let acts = Sim::new_with_schedule("0 at 1500 ms: crash\n0 at 3200 ms: restart\n");
-    assert_eq!(
-        [Sim::new_with_schedule(""), acts].map(|sim| sim.scheduled_test_duration().as_millis()),
-        [2500, 5000]
-    );
+    let schedules = ["", "0 at 1500 ms: crash\n0 at 3200 ms: restart", "0 at 1 s: slow for 5 s"];
+    let duration = |text| Sim::new_with_schedule(text).scheduled_test_duration().as_millis();
+    assert_eq!(schedules.map(duration), [2500, 5000, 7500]);
 }
 
 /// A search that ran out of time is not reported as complete, and a lack of machine resources is

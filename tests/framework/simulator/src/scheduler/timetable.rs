@@ -14,6 +14,8 @@ pub struct TimedAction {
     pub at: Duration,
     /// The subject: a server, a link (`0 to 2`) or a client.
     pub subject: String,
+    /// The subject together with the time, as the schedule spells it.
+    pub moment: String,
     /// What happens.
     pub act: TimedActionKind,
     /// The action's index in the schedule.
@@ -89,5 +91,11 @@ fn to_timed_action(place: usize, decision: &Decision) -> Option<TimedAction> {
             return None;
         }
     };
-    Some(TimedAction { at, subject: subject.to_owned(), act, place })
+    Some(TimedAction {
+        at,
+        subject: subject.to_owned(),
+        moment: decision.about.clone(),
+        act,
+        place,
+    })
 }

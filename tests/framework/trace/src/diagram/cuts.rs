@@ -1,4 +1,4 @@
-//! The periods in which links are cut, and in which that leaves a server without a majority.
+//! The periods in which links are cut, and in which a server is cut off or in a minority.
 
 use std::collections::BTreeMap;
 
@@ -47,8 +47,9 @@ impl<K: Copy + Ord> Periods<K> {
     }
 }
 
-/// Returns the periods of the cut links, and the spans of the servers that they leave in a minority.
-pub(super) fn find_cuts_and_minorities(
+/// Returns the periods of the cut links, and the spans of the servers that are cut off or in a
+/// minority.
+pub(super) fn find_cuts_and_their_spans(
     events: &[&Event],
     lanes: &Lanes,
 ) -> (Vec<LinkCut>, Vec<Span>) {
@@ -56,23 +57,30 @@ pub(super) fn find_cuts_and_minorities(
     let is_one_group = servers.windows(2).all(|pair| pair[0].1.group == pair[1].1.group);
     let numbered: Vec<&str> =
         servers.iter().filter(|_| is_one_group).map(|(_, lane)| &*lane.name).collect();
-    let (mut links, mut cuts, mut minorities) =
+    let (mut links, mut cuts, mut spans) =
         (CutLinks::new(&numbered), Periods::new(), Periods::new());
     for (at, event) in events.iter().enumerate() {
-        if event.topic() != "NET" || event.is_message_step() || !links.observe(event) {
+        let is_of_harness = matches!(event.topic(), "NET" | "CRASH") && !event.is_message_step();
+        if !is_of_harness || !links.observe(event) {
             continue;
         }
-        let lanes_of =
-            |(from, to): &(&str, &str)| lanes.lane_of_server(from).zip(lanes.lane_of_server(to));
-        cuts.update(at, links.cut.iter().filter_map(lanes_of));
-        let is_in_minority = |(_, server): &&(usize, &Lane)| {
+        let (mut cut_links, mut kinds) = (Vec::new(), Vec::new());
+        for &(lane, server) in &servers {
             let group = || servers.iter().filter(|(_, peer)| peer.group == server.group);
-            let linked = group().filter(|(_, peer)| links.are_linked(&server.name, &peer.name));
-            2 * linked.count() <= group().count()
-        };
-        minorities.update(at, servers.iter().filter(is_in_minority).map(|(lane, _)| *lane));
+            let is_cut = |peer: &Lane| links.is_cut(&server.name, &peer.name);
+            cut_links.extend(group().filter(|(_, peer)| is_cut(peer)).map(|(to, _)| (lane, *to)));
+            // A link in either direction carries both requests and replies.
+            let is_apart = |peer: &Lane| is_cut(peer) && links.is_cut(&peer.name, &server.name);
+            if links.is_cut_off(&server.name) {
+                kinds.push(("cut", lane));
+            } else if 2 * group().filter(|(_, peer)| is_apart(peer)).count() >= group().count() {
+                kinds.push(("minority", lane));
+            }
+        }
+        cuts.update(at, cut_links.into_iter());
+        spans.update(at, kinds.into_iter());
     }
     let cut = |((sender, receiver), from, to)| LinkCut { sender, receiver, from, to };
-    let span = |(lane, from, to)| Span { kind: "minority", lane, from, to, term: 0 };
-    (cuts.list.into_iter().map(cut).collect(), minorities.list.into_iter().map(span).collect())
+    let span = |((kind, lane), from, to)| Span { kind, lane, from, to, term: 0 };
+    (cuts.list.into_iter().map(cut).collect(), spans.list.into_iter().map(span).collect())
 }

@@ -102,13 +102,13 @@ impl Page {
                 (
                     find_suspects_and_folds(trace, &order),
                     spans::find_spans(order.iter().copied(), &lanes),
-                    cuts::find_cuts_and_minorities(&order, &lanes),
+                    cuts::find_cuts_and_their_spans(&order, &lanes),
                 )
             });
             let page = Page::new_without_analysis(trace, &order, &lanes, said);
-            let ((suspects, folds), spans, (cuts, minorities)) =
+            let ((suspects, folds), spans, (cuts, cut_spans)) =
                 judged.join().expect("the analysis accepts any event");
-            Page { suspects, folds, spans: [spans, minorities].concat(), cuts, history, ..page }
+            Page { suspects, folds, spans: [spans, cut_spans].concat(), cuts, history, ..page }
         });
         Page { lanes: lanes.list, ..page }
     }

@@ -7,7 +7,7 @@
 //! | `lanes` | assigns the lanes and their order |
 //! | `messages` | encodes the messages for the page |
 //! | `spans` | finds when each server was leader, candidate, down or cut off |
-//! | `cuts` | finds when each link was cut, and when that left a server in a minority |
+//! | `cuts` | finds when each link was cut, and when a server was cut off or in a minority |
 //! | `once` | interns repeated values |
 //! | `suspects` | finds the events that show a problem |
 //! | `model.js`, `draw.js`, `texts.js`, `folds.js`, `arrows.js`, `state.js`, `find.js`, `controls.js` | drawing |

@@ -1,5 +1,5 @@
-//! The periods in which a server leads, is a candidate, is down or is cut off, and the duration of
-//! client operations. `cuts` adds the periods in which a server is in a minority.
+//! The periods in which a server leads, is a candidate or is down, and the duration of client
+//! operations. `cuts` adds the periods in which a server is cut off or in a minority.
 
 use std::collections::HashMap;
 
@@ -35,19 +35,13 @@ pub(super) struct Operation {
 struct OpenSpans {
     role: HashMap<usize, usize>,
     down: HashMap<usize, usize>,
-    cut: HashMap<usize, usize>,
 }
 
 /// Returns all spans, ordered by their start.
 pub(super) fn find_spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &Lanes) -> Vec<Span> {
     let (mut spans, mut open) = (Vec::new(), OpenSpans::default());
     for (at, event) in events.enumerate() {
-        if event.topic() == "NET" && event.name() == "partition" {
-            // A new partition replaces all earlier disconnections, so their spans end here.
-            open.cut
-                .drain()
-                .for_each(|(_, span): (usize, usize)| set_span_end(&mut spans, span, at));
-        } else if let Some(lane) = lanes.lane_of_server(event.server()) {
+        if let Some(lane) = lanes.lane_of_server(event.server()) {
             update_spans(&mut spans, &mut open, (at, lane), event);
         }
     }
@@ -76,8 +70,6 @@ fn update_spans(
             begin_span(spans, &mut open.down, plain("down"));
         }
         "start" => end_open_span(spans, &mut open.down, lane, at),
-        "disconnect" => begin_span(spans, &mut open.cut, plain("cut")),
-        "connect" => end_open_span(spans, &mut open.cut, lane, at),
         _ => update_role_span(spans, &mut open.role, (at, lane), event),
     }
 }
@@ -115,12 +107,8 @@ fn begin_span(spans: &mut Vec<Span>, open: &mut HashMap<usize, usize>, span: Spa
 /// Ends the open span of `lane`, if it has one, at event `at`.
 fn end_open_span(spans: &mut [Span], open: &mut HashMap<usize, usize>, lane: usize, at: usize) {
     if let Some(span) = open.remove(&lane) {
-        set_span_end(spans, span, at);
+        spans[span].to = Some(at);
     }
-}
-
-fn set_span_end(spans: &mut [Span], span: usize, at: usize) {
-    spans[span].to = Some(at);
 }
 
 /// Returns the clients' calls. Each client has at most one call in progress.

@@ -268,13 +268,15 @@ fn a_server_is_in_a_minority_while_its_links_to_a_majority_are_cut() {
         server_event(2, "1", "NET", "connect"),
         json!({"t": 3, "topic": "NET", "event": "link cut", "from": "0", "to": "1"}),
         json!({"t": 4, "topic": "NET", "event": "link cut", "from": "2", "to": "0"}),
+        json!({"t": 5, "topic": "NET", "event": "link cut", "from": "1", "to": "0"}),
+        json!({"t": 6, "topic": "NET", "event": "link cut", "from": "0", "to": "2"}),
     ]);
     let page = page_data_of_events(&events);
     assert_eq!(
         spans_of_page(&page),
-        [json!(["minority", 1, 3, 4]), json!(["minority", 0, 6, null])]
+        [json!(["minority", 1, 3, 4]), json!(["minority", 0, 8, null])]
     );
-    assert_eq!(page["cuts"].as_array().map(Vec::len), Some(6));
+    assert_eq!(page["cuts"].as_array().map(Vec::len), Some(8));
     assert_eq!(page["cuts"][5], json!({"sender": 2, "receiver": 0, "from": 6, "to": null}));
 }
 
@@ -285,6 +287,7 @@ fn a_server_that_never_started_has_a_lane() {
     let page = page_data_of_events(&[group, server_event(0, "1", "NET", "disconnect")]);
     let lanes = page["lanes"].as_array().expect("a list").iter().map(|lane| &lane["name"]);
     assert_eq!(lanes.collect::<Vec<_>>(), ["0", "1", "2"]);
+    assert_eq!(page["spans"], json!([]), "the harness's first disconnection is not a fault");
 }
 
 #[test]

@@ -86,13 +86,15 @@ impl Endpoints {
 
     /// Lets the client reach only these servers.
     pub fn connect_only(&self, servers: Vec<String>) {
+        let text = format_args!("{} reaches {}", self.name, servers.join(", "));
+        tracing::trace!(target: "tests", topic = "NET", %text, "links change");
         self.set_reachable(Some(servers));
     }
 
     /// Cuts the client off from every server. Calls in progress fail.
     pub fn disconnect_all(&self) {
         trace_connection(&self.name, false);
-        self.connect_only(Vec::new());
+        self.set_reachable(Some(Vec::new()));
     }
 
     /// Starts to watch whether the client calls any of these servers.

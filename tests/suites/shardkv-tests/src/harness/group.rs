@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use cluster_core::{Cluster, ServerControls, ServerHandle};
+use cluster_core::{Cluster, ServerControls, ServerHandle, trace_link_change};
 use labgob::fields::Contents;
 use labrpc::{End, Listener, Network};
 use shardctrler_tests::common::Gid;
@@ -206,6 +206,8 @@ impl EndpointFactory {
 
     /// Enables or disables all of an owner's endpoints, including those that it creates later.
     pub(crate) fn set_endpoints_enabled(&self, owner: &str, enabled: bool) {
+        let servers = if enabled { "all servers" } else { "no server" };
+        trace_link_change(format_args!("{owner} reaches {servers}"));
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
         owner.is_cut_off = !enabled;
@@ -281,12 +283,18 @@ impl<S: Solution> Group<S> {
 
     /// Crashes server `i`, whether or not it is running. Its ends to other groups stay as they are.
     pub(crate) fn shutdown_server(&self, i: usize) {
-        self.set_controller_reachable(i, false);
+        self.enable_controller_endpoints(i, false);
         self.cluster.crash(i);
     }
 
     /// Connects server `i` to the controller, or disconnects it.
     pub(crate) fn set_controller_reachable(&self, i: usize, enabled: bool) {
+        let verb = if enabled { "reaches" } else { "cannot reach" };
+        trace_link_change(format_args!("{} {verb} the controller", self.cluster.name(i)));
+        self.enable_controller_endpoints(i, enabled);
+    }
+
+    fn enable_controller_endpoints(&self, i: usize, enabled: bool) {
         self.controller_ends.lock()[i].iter().for_each(|name| self.ends.net.enable(name, enabled));
     }
 }

@@ -50,8 +50,8 @@ async fn play_4b(sim: Sim) {
     cfg.end_without_crashes();
 }
 
-/// Runs `text` if it is a join or a leave, and returns whether it was. The tester makes the request,
-/// unless it still waits for the answer to another. Then `client` asks the controller itself.
+/// Runs `text` if it is a join or a leave, and returns whether it was. The tester's clerk makes the
+/// request for `client`, unless it still waits for another answer. Then `client` gets its own.
 async fn run_if_join_or_leave(
     cfg: &Config,
     calls: &ControllerCalls,
@@ -63,9 +63,9 @@ async fn run_if_join_or_leave(
     let group = cfg.shared.groups.iter().find(|group| group.gid.to_string() == gid.trim());
     let Some(group) = group else { return false };
     let (mut tester, mut own) = (cfg.shared.changes.try_lock(), None);
-    let (name, clerk) = match &mut tester {
-        Ok(clerk) => ("tester", &mut **clerk),
-        Err(_) => (client, own.insert(cfg.make_clerk_for_changes(client))),
+    let clerk = match &mut tester {
+        Ok(clerk) => &mut **clerk,
+        Err(_) => own.insert(cfg.make_clerk_for_changes(client)),
     };
     let answer = async {
         let answer = match what {
@@ -74,7 +74,7 @@ async fn run_if_join_or_leave(
         };
         Ok(cfg.configuration_after_change(what, Ok(answer), &mut **clerk).await.num)
     };
-    calls.run_and_check(cfg.sim(), due, name, text, answer).await;
+    calls.run_and_check(cfg.sim(), due, client, text, answer).await;
     true
 }
 
