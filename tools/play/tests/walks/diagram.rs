@@ -106,6 +106,48 @@ fn check_leaders(page: &mut BrowserPage, run: &Recorded, test: &str) {
     }
 }
 
+/// Ticks one topic at a time. Each lane must have a mark at or next to each of its events in the
+/// trace and no other mark, and the picture must say how many events share a mark with another.
+#[test]
+fn a_filter_shows_all_events_of_its_topic() {
+    let (mut browser, run) = (None, Recorded::new("2C/TestFigure8Unreliable2C", true, &[]));
+    let Some(page) = open_diagram(&mut browser, &run) else { return };
+    let topics: BTreeSet<&str> = run.events.iter().map(|event| text(event, "topic")).collect();
+    for topic in topics.into_iter().filter(|topic| !matches!(*topic, "NET" | "TEST" | "DATA")) {
+        let events = run.events.iter().filter(|event| event["topic"] == topic);
+        let events: Vec<_> = events.map(|event| json!([event["#"], event["server"]])).collect();
+        let seen = page.evaluate(&format!(
+            "for (const box of element('topics').querySelectorAll('input')) if (box.checked !== (box.labels[0].textContent === '{topic}')) box.click();
+             (({{ texts }}, events) => {{
+               const isNear = (mark, event) => mark.y === event.y && Math.abs(mark.x - event.x) < MARK_SIZE;
+               return [events.filter((event) => !marksDrawn.some((mark) => isNear(mark, event))).length,
+                 marksDrawn.filter((mark) => !events.some((event) => isNear(mark, event))).length,
+                 marksDrawn.length + parseInt(texts.find(({{ text }}) => text.endsWith(' more events'))?.text ?? '0')];
+             }})(look(), {}.map(([line, name]) => ({{ x: x(positionOfEvent(eventOfLine.get(line))), y: yOfEndpoint(name) }})))",
+            json!(events)
+        ));
+        assert_eq!(seen, json!([0, 0, events.len()]), "{topic}: missing, extra and all events");
+    }
+    page.evaluate(
+        "topicShown.fill(true); laneShown.fill(false, 1); element('search').value = 'leads term'",
+    );
+    let found = "Array.from({ length: 9 }, () => (search(1), ev.lane[view.selected])).join('')";
+    assert_eq!(page.evaluate(found), "000000000", "a search must skip hidden lanes");
+}
+
+/// This test disconnects a candidate, and then opens its link to one voter.
+#[test]
+fn a_server_that_is_drawn_as_cut_off_exchanges_no_requests() {
+    let (mut browser, run) = (None, Recorded::new("2B/TestShorterLogLoses2B", true, &[]));
+    let Some(page) = open_diagram(&mut browser, &run) else { return };
+    let is_cut_off = "(lane, at) => hasSpanAt('cut', lane, positionOfEvent(at))";
+    let contradictions = format!(
+        "messages.deliver.filter((at, m) => at >= 0 && [messages.from[m], messages.to[m]].some((lane) => ({is_cut_off})(lane, at))).length"
+    );
+    assert_eq!(page.evaluate(&contradictions), 0);
+    assert_eq!(page.evaluate("spans.some(({ kind }) => kind === 'cut')"), true);
+}
+
 #[test]
 fn a_failure_is_in_view_with_its_cause() {
     let (mut browser, run) = (None, Recorded::new("3A/TestFixtureNoMajority3A", false, &[]));

@@ -213,6 +213,8 @@ function updatePageTitle() {
   element("title").textContent = `${data.test} (${data.part})`;
 }
 
+const describeSuspect = ({ at, why }) => `${why} (at ${formatSeconds(ev.t[at])})`;
+
 // Shows the run's summary and its suspect events in the page's header.
 function updatePageHeader() {
   const unreadableLinesNote = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
@@ -221,7 +223,7 @@ function updatePageHeader() {
   document.body.classList.toggle("processes", hasProcesses());
   element("jump").hidden = data.failure === null;
   element("suspect").hidden = element("failure").hidden = !data.suspects.length;
-  element("failure").textContent = data.suspects.map(({ at, why }) => `${why} (at ${formatSeconds(ev.t[at])})`).join("\n");
+  element("failure").textContent = data.suspects.map(describeSuspect).join("\n");
 }
 
 // Points the history link at the selected moment in the page that shows why the history is not

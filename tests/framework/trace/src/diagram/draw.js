@@ -15,7 +15,7 @@ const TOPIC_COLOURS_LIGHT = { TIMER: "#8a6d00", VOTE: "#8e44c9", LEADER: "#d2342
   PERSIST: "#9aa3ad", SNAP: "#0b8f8f", NET: "#5b6470", CRASH: "#23272d", CLIENT: "#c26a00", SHARD: "#0b8f8f", TEST: "#b0007a",
   PROC: "#23272d", APP: "#1f8a4c", RPC: "#2d7dd2", PRINT: "#c26a00" };
 const [FONT, FONT_SMALL, FONT_TINY] = [12, 11, 9].map((size) => `${size}px system-ui, "Segoe UI", "Liberation Sans", "DejaVu Sans", sans-serif`);
-// In a crowded view, marks of topics that rank below this are not drawn.
+// In a crowded lane, marks of topics that rank below this give way to the others.
 const CROWDED_VIEW_PRIORITY_MIN = TOPICS_BY_PRIORITY.indexOf("TIMER");
 // The colours for dark mode.
 const TOPIC_COLOURS_DARK = { TIMER: "#d8b83c", VOTE: "#c99af2", LEADER: "#ff8a80", TERM: "#d3a5c2", LOG: "#7fb4ee", COMMIT: "#5fce8e", APPLY: "#8fd0ad",
@@ -118,9 +118,20 @@ function draw() {
   drawCursor(pen);
   pen.restore();
   drawGutter(pen);
+  drawOmissions(pen, { events: marks, messages: arrows, operations: bars });
   drawOverview(range);
   updateStatusLine(arrows, marks, bars, performance.now() - startTime);
   document.dispatchEvent(new Event("drawn"));
+}
+
+// Says in the corner above the lanes' names how much is left out until the user zooms in.
+function drawOmissions(pen, counts) {
+  const incomplete = Object.entries(counts).filter(([, { drawn, visible }]) => drawn < visible);
+  const lines = incomplete.map(([what, { drawn, visible }]) => `${visible - drawn} more ${what}`);
+  if (!lines.length) return;
+  Object.assign(pen, { font: lines.length < 3 ? FONT_SMALL : FONT_TINY, fillStyle: colours.soft, textAlign: "right" });
+  ["zoom in for", ...lines].forEach((text, row) => pen.fillText(text, GUTTER_WIDTH - 10, 7 + row * (lines.length < 3 ? 12 : 9.5), GUTTER_WIDTH - 12));
+  pen.font = FONT;
 }
 
 // Updates the status line with how many of the visible messages, events and operations were drawn.
@@ -267,21 +278,22 @@ const markPriority = (at) => (suspectAt.has(at) ? TOPICS_BY_PRIORITY.length : ra
 // Adds the events of a lane that get a mark to `chosen`. Returns the number of the lane's events in
 // view.
 function chooseMarks(lane, range, chosen) {
-  const laneEvents = shown[lane], column = positions();
-  let visible = 0, cell = -1;
-  // When zoomed out, show only the important events.
-  const isCrowded = laneEvents.length * Math.min(1, (range.to - range.from) / endPosition()) > view.width;
+  const laneEvents = shown[lane], column = positions(), visible = [];
   const first = firstIndexWhereFalse(laneEvents.length, (at) => column[laneEvents[at]] < range.from);
   for (let at = first; at < laneEvents.length && column[laneEvents[at]] <= range.to; at++) {
-    const event = laneEvents[at];
-    if (!topicShown[ev.topic[event]] || isFolded(event)) continue;
-    visible++;
-    if (isCrowded && markPriority(event) < CROWDED_VIEW_PRIORITY_MIN) continue;
+    if (topicShown[ev.topic[laneEvents[at]]] && !isFolded(laneEvents[at])) visible.push(laneEvents[at]);
+  }
+  // A crowded lane shows only the important events, or else the most important of its topics.
+  const highestRank = visible.reduce((highest, event) => Math.max(highest, rank[ev.topic[event]]), -Infinity);
+  const priorityMin = visible.length > view.width ? Math.min(CROWDED_VIEW_PRIORITY_MIN, highestRank) : -Infinity;
+  let cell = -1;
+  for (const event of visible) {
+    if (markPriority(event) < priorityMin) continue;
     const eventCell = Math.floor(x(column[event]) / MARK_SIZE);
     if (eventCell !== cell) { chosen.push(event); cell = eventCell; }
     else if (markPriority(event) >= markPriority(chosen[chosen.length - 1])) chosen[chosen.length - 1] = event;
   }
-  return visible;
+  return visible.length;
 }
 
 function drawMark(pen, at) {

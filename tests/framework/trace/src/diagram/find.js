@@ -7,8 +7,11 @@ const isOnLane = (at) => view.lane === null || ev.lane[at] === view.lane;
 // Returns whether the servers emit no events with their logs. If so, navigation steps through their
 // messages instead.
 const serversReportNoLogs = () => data.states.every((state) => state[4] === null);
+// Returns whether the filters show this event, or the arrow of its message.
+const passesFilters = (at) => topicShown[ev.topic[at]]
+  && (messageOf[at] < 0 ? [ev.lane[at]] : [messages.from[messageOf[at]], messages.to[messageOf[at]]]).every((lane) => lane < 0 || laneShown[lane]);
 // Returns whether "next event" and "previous event" stop at this event.
-const isNavigationStop = (at) => (!isHop[at] || serversReportNoLogs()) && !isFolded(at) && topicShown[ev.topic[at]] && (ev.lane[at] < 0 || laneShown[ev.lane[at]]) && isOnLane(at);
+const isNavigationStop = (at) => (!isHop[at] || serversReportNoLogs()) && !isFolded(at) && passesFilters(at) && isOnLane(at);
 
 // Selects the next event in `direction` (1 or -1) that satisfies `isGoal`. Returns whether there is
 // such an event.
@@ -28,7 +31,7 @@ function stepWithWraparound(direction, isGoal) {
   return false;
 }
 
-const selectNextElection = () => selectNextEvent(1, isElection);
+const selectNextElection = () => selectNextEvent(1, (at) => isElection(at) && passesFilters(at));
 const selectNextSuspect = (direction) => stepWithWraparound(direction, (at) => suspectAt.has(at));
 const showFailure = () => { if (data.failure !== null) goToEvent(data.failure); };
 
@@ -46,14 +49,14 @@ const searchableTextsOf = (at) => [data.lanes[ev.lane[at]]?.name ?? "", topicOf(
 
 const searchableTextsOfMessage = (m) => [messageTitle(m), strings[messages.says[m]], strings[messages.answer[m]], strings[messages.why[m]], FATE_DESCRIPTIONS[fateOf(m)]];
 
-// Selects the next event or message that contains the text of the search box. `line 123` selects
-// that line of the trace.
+// Selects the next event or message that contains the text of the search box, unless a filter hides
+// it. `line 123` selects that line of the trace in any case.
 function search(direction) {
   const searchText = element("search").value.trim().toLowerCase(), line = /^line (\d+)$/.exec(searchText);
   if (!searchText) return;
   // A message is found once, at the event at which it is sent.
   const textsOf = (at) => (!isHop[at] ? searchableTextsOf(at) : messages.send[messageOf[at]] === at ? searchableTextsOfMessage(messageOf[at]) : []);
-  const isFound = line ? (at) => ev.line[at] === Number(line[1]) : (at) => textsOf(at).some((text) => text.toLowerCase().includes(searchText));
+  const isFound = line ? (at) => ev.line[at] === Number(line[1]) : (at) => passesFilters(at) && textsOf(at).some((text) => text.toLowerCase().includes(searchText));
   const found = stepWithWraparound(direction, isFound);
   element("search").classList.toggle("missing", !found);
 }
