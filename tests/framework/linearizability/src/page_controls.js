@@ -198,15 +198,19 @@ function resize() {
 // Splits a text into the characters that a reader sees. An emoji may consist of several code points.
 const charactersOf = (text) => Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment);
 
+// Splits a text into the units in which it is compared: the elements that the labs' tests append,
+// such as `x 3 34 y`, and other characters one by one.
+const unitsOf = (text) => text.split(/(x \d+ \d+ y)/).flatMap((piece, place) => (place % 2 ? [piece] : charactersOf(piece)));
+
 // Splits `whole` into three lists of characters: the prefix that it shares with `otherWhole`, the
 // middle that differs, and the shared suffix.
 function splitAtDifference(whole, otherWhole) {
-  const [text, other] = [whole, otherWhole].map(charactersOf);
+  const [text, other] = [whole, otherWhole].map(unitsOf);
   let front = 0, back = 0;
   const shorterLength = Math.min(text.length, other.length);
   while (front < shorterLength && text[front] === other[front]) front += 1;
   while (back < shorterLength - front && text[text.length - 1 - back] === other[other.length - 1 - back]) back += 1;
-  return [text.slice(0, front), text.slice(front, text.length - back), text.slice(text.length - back)];
+  return [text.slice(0, front), text.slice(front, text.length - back), text.slice(text.length - back)].map((units) => charactersOf(units.join("")));
 }
 
 // Abbreviates a long list of characters that two texts share, keeping its end or its beginning.

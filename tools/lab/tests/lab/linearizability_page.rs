@@ -202,6 +202,8 @@ fn the_wrong_answer_is_in_view_and_a_search_visits_simultaneous_operations() {
     let differences =
         "[...document.querySelectorAll('#evidence mark')].map((one) => one.textContent).join()";
     assert_eq!(page.evaluate(differences), "😁,😀");
+    let missing = "splitAtDifference('x 3 33 yx 3 34 yx 3 36 y', 'x 3 33 yx 3 36 y')[1].join('')";
+    assert_eq!(page.evaluate(missing), "x 3 34 y", "an appended element must not be split");
 
     page.press_key("/");
     page.type_text("put");
