@@ -11,7 +11,7 @@ fn server_property_expression(server: &str, what: &str) -> String {
     )
 }
 
-/// Plays Figure 8 on a freshly opened page of `lab play 2A`. Returns the outcome that the page
+/// Plays Figure 8 on a freshly opened page of `lab play 2C`. Returns the outcome that the page
 /// shows.
 ///
 /// S1 is the first leader. S2 receives its entry, and both crash. S5 is elected, appends another
@@ -20,6 +20,10 @@ fn server_property_expression(server: &str, what: &str) -> String {
 /// invariant.
 pub fn play_figure_8(stage: &mut PlayPage) -> String {
     stage.disable_autoplay();
+    while stage.is_true("runRequest.lines.length") {
+        stage.visit.click("#lines button");
+        stage.visit.evaluate("turn");
+    }
     for size in [4, 5] {
         stage.visit.click("#more");
         stage.visit.wait_for(&format!("serverLanes().length === {size}"));

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use run_protocol::course::{self, Edition};
+use serde::Serialize;
 use trace::{Event, EventKind, Message, Messages, Name, Trace};
 
 /// If the same kind of event keeps repeating, its faults are offered once per interval of this many
@@ -20,15 +22,38 @@ pub(crate) struct Fault {
     pub(crate) line: String,
 }
 
+/// The actions that a test's page offers besides network faults and permanent crashes. A page offers
+/// nothing for which the learner would have to write a later part.
+#[derive(Clone, Copy, Default, Serialize)]
+pub(crate) struct OfferedActions {
+    /// Whether a server can restart, which needs persistence.
+    restarts: bool,
+    /// Whether a client can send requests, which needs a log.
+    requests: bool,
+    /// Whether those requests are commands for one of Raft's servers.
+    raft_commands: bool,
+}
+
+impl OfferedActions {
+    pub(crate) fn of_test(part: &str, test: &str) -> Self {
+        let lab = course::lab_of_part(part);
+        let step = lab.steps().find(|step| step.contains_test(part, test));
+        let step = step.and_then(|step| step.in_edition(Edition::Spring2022)).map(|step| step.name);
+        let (restarts, requests) = (!matches!(step, Some("2A" | "2B")), step != Some("2A"));
+        OfferedActions { restarts, requests, raft_commands: requests && lab.solution == "raft" }
+    }
+}
+
 /// Returns all faults to offer, in time order. `command` is the next command that a client would
 /// submit to a leader in Lab 2.
 pub(crate) fn faults_to_offer(trace: &Trace, command: char) -> Vec<Fault> {
     let mut order: Vec<&Event> = trace.events.iter().collect();
     order.sort_by_key(|event| event.micros());
-    let command = (run_protocol::course::lab_of_part(&trace.header.part).solution == "raft")
-        .then_some(command);
+    let actions = OfferedActions::of_test(&trace.header.part, &trace.header.test);
+    let (command, can_restart) = (actions.raft_commands.then_some(command), actions.restarts);
     let has_snapshots = order.iter().any(|event| event.topic() == "SNAP");
-    let mut faults = FaultCollector { command, has_snapshots, ..FaultCollector::default() };
+    let mut faults =
+        FaultCollector { command, can_restart, has_snapshots, ..FaultCollector::default() };
     let messages = Messages::new(order.iter().copied());
     // All events of one millisecond happen before any fault can be injected.
     for tick in order.chunk_by(|one, other| event_time_ms(one) == event_time_ms(other)) {
@@ -88,6 +113,7 @@ struct FaultCollector<'a> {
     messages: Vec<(String, Fault)>,
     server_faults: Vec<(String, Fault)>,
     command: Option<char>,
+    can_restart: bool,
     /// Whether servers take snapshots. Their use shows only if a crashed server starts again.
     has_snapshots: bool,
     servers: BTreeMap<&'a str, ServerState>,
@@ -145,7 +171,8 @@ impl<'a> FaultCollector<'a> {
         let at_ms = now + 1;
         for (name, server) in &self.servers {
             let actions: &[&str] = match server {
-                ServerState { is_down: true, .. } => &["restart"],
+                ServerState { is_down: true, .. } if self.can_restart => &["restart"],
+                ServerState { is_down: true, .. } => &[],
                 ServerState { is_cut: true, .. } => &["crash", "reconnect"],
                 _ if self.has_snapshots => &["crash", "crash for 500 ms", "cut"],
                 _ => &["crash", "cut"],

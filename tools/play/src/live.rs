@@ -15,8 +15,6 @@ use crate::program::TestProgram;
 pub(crate) struct BuildStatus {
     /// A sequence number that increases with every update.
     pub(crate) number: u64,
-    /// The file that was saved.
-    saved: String,
     /// Whether cargo is still running.
     is_building: bool,
     /// Cargo's output, if the build failed.
@@ -72,9 +70,8 @@ impl ProgramRebuilder {
         let mut saved = spawn_blocking(move || SourceWatcher::start_watching(&below)).await??;
         let suite = self.program().suite.name.clone();
         loop {
-            let file = saved.wait_for_change().await;
-            let file = file.strip_prefix(root).unwrap_or(&file).display().to_string();
-            self.publish_build_status(&file, true, String::new());
+            saved.wait_for_change().await;
+            self.publish_build_status(true, String::new());
             let built =
                 build::build_quietly(root, &build::programs_needed_by_suites([&*suite])).await?;
             let errors = match built {
@@ -87,19 +84,14 @@ impl ProgramRebuilder {
                 },
                 Err(build::CompileErrors(errors)) => errors,
             };
-            self.publish_build_status(&file, false, errors);
+            self.publish_build_status(false, errors);
         }
     }
 
-    /// Publishes a new build status to the page. `saved` is the file that triggered the build.
-    fn publish_build_status(&self, saved: &str, is_building: bool, errors: String) {
+    /// Publishes a new build status to the page.
+    fn publish_build_status(&self, is_building: bool, errors: String) {
         self.status.send_modify(|status| {
-            *status = BuildStatus {
-                number: status.number + 1,
-                saved: saved.to_owned(),
-                is_building,
-                errors,
-            };
+            *status = BuildStatus { number: status.number + 1, is_building, errors };
         });
     }
 }

@@ -4,6 +4,7 @@ use run_protocol::{TestCase, shell::variables_for_make_command};
 use serde_json::json;
 
 use crate::{
+    faults::OfferedActions,
     program::{RunRequest, RunResponse, TestProgram},
     steps::Step,
 };
@@ -41,6 +42,7 @@ pub(crate) fn render_page(
     let play = json!({
         "test": name, "part": part, "seed": seed.to_string(), "schedule": order.schedule, "answer": answer,
         "randomDecisions": program.random_decisions, "outline": outline, "moment": order.moment, "isSaved": !runs.is_empty(),
+        "offered": OfferedActions::of_test(part, name),
         "testCommand": format!("make test-{part} TEST={part}/{name} SEED={seed}{solutions}"),
     });
     let play = play.to_string().replace('<', "\\u003c");

@@ -76,7 +76,8 @@ pub(crate) async fn save_standalone_page(
 ) -> io::Result<()> {
     check_may_overwrite(file, PLAY_PAGE_MARKER)?;
     let order = RunRequest { faults: faults_max, ..first.order.clone() };
-    let page = render_standalone_page(program, &order, &first.outline, |_, _| {}).await?;
+    let outline = first.outline_of_saved_page(first.outline.clone(), faults_max);
+    let page = render_standalone_page(program, &order, &outline, |_, _| {}).await?;
     fs::write(file, page).map_err(|error| {
         io::Error::other(format!("{} cannot be written: {error}", file.display()))
     })?;
@@ -195,7 +196,7 @@ impl<'a> ExtendableRun<'a> {
         let steps =
             self.added.step.into_iter().flat_map(|step| &step.next).map(|step| ScheduleExtension {
                 lines: step.schedule.clone(),
-                from_ms: step.start_time_ms(),
+                from_ms: step.start_ms,
                 left: faults_max,
                 step: Some(step),
             });

@@ -3,7 +3,8 @@
 use std::{fs, io, path::Path, time::Instant};
 
 use run_protocol::{
-    Clock, Failure, FailureKind, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, course,
+    Clock, Failure, FailureKind, FaultSelection, RunSpec, Section, TestCase, TestKind, TraceMode,
+    course,
     schedule::{Decision, Schedule},
 };
 use runner::{
@@ -36,6 +37,8 @@ pub(crate) struct InitialRun {
     pub(crate) outline: Step,
     /// Whether decisions that the schedule does not list are random, as in a run of `lab test`.
     pub(crate) has_random_faults: bool,
+    /// Whether the schedule is the part's own, whose description asks the reader to add a fault.
+    has_default_schedule: bool,
 }
 
 /// An error that prevents `lab play` from opening the requested run.
@@ -99,6 +102,8 @@ impl LineError {
 pub(crate) struct RunResponse {
     /// The run's failure message, or `None` if it passed.
     pub(crate) failure: Option<String>,
+    /// Why the test ended early without a verdict, if it did.
+    skipped: Option<String>,
     /// What became of each line of the requested schedule.
     pub(crate) results: Vec<LineResult>,
     /// The first invalid line. If this is set, there is no run to show.
@@ -168,7 +173,13 @@ impl InitialRun {
             },
             outline,
             has_random_faults,
+            has_default_schedule: args.schedule.is_none(),
         })
+    }
+
+    /// Returns the outline for a saved page on which the reader can add this many faults.
+    pub(crate) fn outline_of_saved_page(&self, outline: Step, faults: usize) -> Step {
+        if faults == 0 && self.has_default_schedule { Step::default() } else { outline }
     }
 }
 
@@ -288,11 +299,13 @@ impl TestProgram {
         let spec = RunSpec { play: FaultSelection::Schedule(schedule), strict: true, ..usual };
         let ended = child::run(self.suite.command().into(), &spec, None).await;
         let trace = reading.finish_reading().await?;
+        let stage = StageFacts::new(&trace, &ended.record.outcomes);
         let answer = RunResponse {
             failure: ended.record.failure.map(failure_message),
+            skipped: ended.record.sections.iter().find_map(Section::why_skipped).map(str::to_owned),
             results: results_of_lines(&request.schedule, ended.record.outcomes, &trace),
             error: None,
-            stage: StageFacts::new(&trace),
+            stage,
             data: String::new(),
             milliseconds: u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX),
         };

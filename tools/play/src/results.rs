@@ -1,6 +1,6 @@
 //! The result of each line of a schedule, as the page shows it.
 
-use run_protocol::schedule::{DecisionOutcome, Schedule};
+use run_protocol::schedule::{Decision, DecisionOutcome, Schedule, ScheduleAction};
 use serde::Serialize;
 use trace::Trace;
 
@@ -24,6 +24,8 @@ enum ResultKind {
     Done,
     Refused,
     Waiting,
+    /// A temporary fault did not end as planned.
+    Interrupted,
     /// The line had no effect.
     Never,
     /// The run's process died before it could report the results.
@@ -47,13 +49,29 @@ pub(crate) fn results_of_lines(
             _ => Some(DecisionOutcome::Done(String::new())),
         };
         let is_unreached = outcome == Some(DecisionOutcome::Unreached);
-        let unreached_decision =
-            parsed.decisions().first().filter(|_| is_unreached).map(ToString::to_string);
-        let (kind, text) = describe(outcome);
+        let unreached = parsed.decisions().first().filter(|_| is_unreached);
+        let (kind, text) = match unreached.and_then(|decision| mistake_in(decision, trace)) {
+            Some(why) => (ResultKind::Never, format!("had no effect, because {why}")),
+            None => describe(outcome),
+        };
+        let unreached_decision = unreached.map(ToString::to_string);
         LineResult { line: line.to_owned(), kind, text, unreached_decision }
     };
     let lines = schedule.lines().map(str::trim);
     lines.filter(|line| !line.is_empty() && !line.starts_with('#')).map(result).collect()
+}
+
+/// Returns what is wrong with a decision that no run of this test can reach.
+fn mistake_in(decision: &Decision, trace: &Trace) -> Option<String> {
+    let Some((subject, _)) = decision.subject_and_time() else {
+        let (_, time) = decision.about.rsplit_once(" at ")?;
+        return (!time.starts_with("step "))
+            .then(|| format!("`{time}` is not a time such as 900 ms"));
+    };
+    let servers = &trace.created_servers;
+    let unknown = subject.split(" to ").find(|name| !servers.iter().any(|known| known == name))?;
+    (decision.verb != ScheduleAction::Calls && !servers.is_empty())
+        .then(|| format!("there is no server `{unknown}`; the servers are {}", servers.join(", ")))
 }
 
 fn describe(outcome: Option<DecisionOutcome>) -> (ResultKind, String) {
@@ -63,6 +81,10 @@ fn describe(outcome: Option<DecisionOutcome>) -> (ResultKind, String) {
             return (ResultKind::Refused, format!("refused: {why}"));
         }
         Some(DecisionOutcome::Waiting) => (ResultKind::Waiting, "still waiting when the run ends"),
+        Some(DecisionOutcome::Unfinished) => (ResultKind::Waiting, "begun, but the run ends first"),
+        Some(DecisionOutcome::Interrupted) => {
+            (ResultKind::Interrupted, "begun, but another line or the test ended or replaced it")
+        }
         Some(DecisionOutcome::Queued) => {
             (ResultKind::Waiting, "not sent, because this client still waits for an earlier answer")
         }

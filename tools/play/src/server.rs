@@ -168,8 +168,9 @@ impl SharedServerState {
     /// Streams the progress of building a page that needs no server, and then that page.
     async fn serve_standalone_page(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let (program, order) = (self.live.program(), parse_run_request(request).await?);
+        let outline = Step { text: order.description.clone(), ..Step::default() };
+        let outline = self.first.outline_of_saved_page(outline, order.faults);
         let news = stream_updates(|sender| async move {
-            let outline = Step { text: order.description.clone(), ..Step::default() };
             let report = |done, all| sender.send(&json!({ "done": done, "all": all }));
             match pages::render_standalone_page(&program, &order, &outline, report).await {
                 Ok(page) => sender.send(&json!({ "page": page })),

@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 
 use referee::{ExchangeMeaning, RecordedMessage};
+use run_protocol::schedule::{DecisionOutcome, Schedule, ScheduleAction};
 use serde::Serialize;
 use trace::{
     Messages, Name, Trace,
@@ -17,6 +18,8 @@ pub(crate) struct StageFacts {
     /// show what it means.
     captions: Vec<(&'static str, &'static str)>,
     shard_tables: Vec<Table>,
+    /// The name that the schedule has for `client 0`, `client 1` and so on.
+    client_names: Vec<String>,
 }
 
 /// A [`ShardTable`] as the page draws it.
@@ -36,7 +39,16 @@ struct Shard {
 }
 
 impl StageFacts {
-    pub(crate) fn new(trace: &Trace) -> Self {
+    /// `outcomes` are those of the decisions in the run's schedule.
+    pub(crate) fn new(trace: &Trace, outcomes: &[DecisionOutcome]) -> Self {
+        let mut schedule = Schedule::parse(&trace.header.schedule.join("\n")).unwrap_or_default();
+        // A test that ignores the schedule's calls has clients of its own.
+        let mut results = schedule.decisions().iter().zip(outcomes);
+        if !results.any(|(it, outcome)| {
+            it.verb == ScheduleAction::Calls && *outcome != DecisionOutcome::Unreached
+        }) {
+            schedule = Schedule::default();
+        }
         let events = trace.effective_events();
         let contents = |at: usize| events[at].text(Name::Says).unwrap_or_default();
         // Most messages are repeated heartbeats, so each different exchange is read only once.
@@ -56,6 +68,7 @@ impl StageFacts {
         StageFacts {
             captions: exchanges.collect(),
             shard_tables: shard_tables(&events).into_iter().map(table).collect(),
+            client_names: schedule.client_names().into_iter().map(str::to_owned).collect(),
         }
     }
 }

@@ -22,19 +22,19 @@ pub(crate) struct Step {
     pub(crate) text: String,
     /// The lines that this step adds to the schedule.
     pub(crate) schedule: String,
+    /// The time of the step's earliest line, in milliseconds on the run's clock.
+    pub(crate) start_ms: u64,
     pub(crate) next: Vec<Step>,
 }
 
-impl Step {
-    /// Returns the time of the step's earliest line, in milliseconds on the run's clock.
-    pub(crate) fn start_time_ms(&self) -> u64 {
-        let schedule = Schedule::parse(&self.schedule).unwrap_or_default();
-        let moments = schedule
-            .decisions()
-            .iter()
-            .filter_map(|decision| Some(decision.subject_and_time()?.1.as_millis()));
-        moments.min().and_then(|moment| u64::try_from(moment).ok()).unwrap_or(0)
-    }
+/// Returns the time of a schedule's earliest line in milliseconds, or 0 if no line has a time.
+fn start_time_ms(schedule: &str) -> u64 {
+    let schedule = Schedule::parse(schedule).unwrap_or_default();
+    let moments = schedule
+        .decisions()
+        .iter()
+        .filter_map(|decision| Some(decision.subject_and_time()?.1.as_millis()));
+    moments.min().and_then(|moment| u64::try_from(moment).ok()).unwrap_or(0)
 }
 
 /// Returns whether a line is a comment, other than a line of a schedule that is switched off.
@@ -70,7 +70,7 @@ pub(crate) fn parse_schedule_steps(file: &str) -> Step {
         while open.last().is_some_and(|(other, _)| *other > depth) {
             step.next.extend(open.pop().map(|(_, next)| next));
         }
-        open.push((depth, step));
+        open.push((depth, Step { start_ms: start_time_ms(&step.schedule), ..step }));
     }
     let (_, mut whole) = open.pop().expect("it begins with one");
     // If there are no schedule lines before the only top-level step, that step is the root.
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     fn step(text: &str, schedule: &str, next: Vec<Step>) -> Step {
-        Step { text: text.to_owned(), schedule: schedule.to_owned(), next }
+        Step { text: text.to_owned(), schedule: schedule.to_owned(), start_ms: 0, next }
     }
 
     #[test]

@@ -108,7 +108,7 @@ fn figure_8_is_found_and_replayed(root: &Path) {
 fn figure_8_is_reproduced_in_the_browser(root: &Path) {
     let (zoo, rules) = (root.join("target/zoo"), "raft/src/rules.rs");
     let mut play = Command::new(lab_program_path());
-    play.args(["play", "--no-browser", "2A"]).current_dir(zoo.join("workspace"));
+    play.args(["play", "--no-browser", "2C"]).current_dir(zoo.join("workspace"));
     play.env("LAB_SUITES", zoo.join("target/debug"));
     play.env("CARGO_BUILD_BUILD_DIR", root.join("target"))
         .env("CARGO_TARGET_DIR", zoo.join("target"));

@@ -2,9 +2,9 @@
 //
 // Returns the time in the run that the page shows when it opens.
 function initialDisplayTime() {
-  if (initialRunSettings.moment !== null) return initialRunSettings.moment;
   const secondsFromUrl = new URLSearchParams(location.hash.slice(1)).get("t");
   if (secondsFromUrl) return Number(secondsFromUrl) * 1e6;
+  if (initialRunSettings.moment !== null) return initialRunSettings.moment;
   if (data.suspects.length) return plain[data.suspects[0].at];
   // Show the first message in flight after the schedule's first timed line, or after the first
   // election.
@@ -16,6 +16,7 @@ function initialDisplayTime() {
 
 const EXAMPLE_REQUESTS = { 2: "start a", raft1: "start a", 3: "put x 1", "4A": "join 3", "4B": "put a 1" };
 element("call").value = EXAMPLE_REQUESTS[initialRunSettings.part] ?? EXAMPLE_REQUESTS[initialRunSettings.part[0]] ?? "";
+element("ask").hidden = !initialRunSettings.offered.requests;
 
 // Gives the diagram the height that remains below the stage (the picture of the servers).
 function fitDiagramBelowStage() {
@@ -57,5 +58,6 @@ element("alone").href = location.href;
 (async () => {
   if (storedSchedules) await restoreTriedSchedules(storedSchedules);
   if (!isSaved) pollForRebuilds();
+  else if (!(await childRunsOf(0)).lines.length) element("empty").textContent = `This page contains only one run. ${OTHER_FAULTS_ADVICE}`;
   document.body.dataset.stage = "ready";
 })();

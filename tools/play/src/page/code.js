@@ -20,8 +20,8 @@ async function pollForRebuilds() {
     buildNumber = news.number;
     forgetSearch();
     showTriedSchedules();
-    if (news.is_building) showBuildStatus(`${news.saved} was saved: building …`, "");
-    else if (news.errors) showBuildStatus(`${news.saved} was saved, but does not build. Runs still use the previous code.`, news.errors);
+    if (news.is_building) showBuildStatus("The code has changed: building …", "");
+    else if (news.errors) showBuildStatus("The code does not build. Runs still use the previous code.", news.errors);
     else showBuildStatus("", "");
     isCodeBuilt = isBuilt;
     if (isBuilt) rerunWithNewCode();

@@ -28,15 +28,16 @@ function messageActions(m, isReply) {
 
 function serverActions(lane) {
   const name = data.lanes[lane].name, known = serverStateAt(lane, playbackState.now), at = `${name} at ${formatNextMillisecond()}`;
-  if (known.isDown) return [["start it again", `${at}: restart`]];
+  const { restarts, raft_commands } = initialRunSettings.offered;
+  if (known.isDown) return restarts ? [["start it again", `${at}: restart`]] : [];
   return [
     ["crash it", `${at}: crash`],
-    ["crash it for half a second", `${at}: crash for 500 ms`],
+    restarts && ["crash it for half a second", `${at}: crash for 500 ms`],
     known.isCut ? ["connect it again", `${at}: reconnect`] : ["cut it off", `${at}: cut`],
     ["slow it down for a second", `${at}: slow for 1000 ms`],
-    ["restart it at once", `${at}: restart`],
-    ...(/^(2|raft1)/.test(initialRunSettings.part) ? [["ask it to write a command", `client at ${formatNextMillisecond()}: calls start ${nextCommand()} on ${name}`]] : []),
-  ];
+    restarts && ["restart it at once", `${at}: restart`],
+    raft_commands && ["ask it to write a command", `client at ${formatNextMillisecond()}: calls start ${nextCommand()} on ${name}`],
+  ].filter(Boolean);
 }
 
 function linkActions(one, other) {
@@ -59,13 +60,15 @@ async function openMenu(event, title, list, details = []) {
   setPlaying(false);
   actor = event.currentTarget;
   const offeredActions = await availableActions(list);
+  const notes = [!list.length && "No fault would have an effect here.", !offeredActions.length && hasUndo() && "Press undo to try another fault.",
+    list.length && isSaved && OTHER_FAULTS_ADVICE];
   actionMenu.replaceChildren(createTextElement("p", title), ...details.map((text) => createTextElement("small", text)), ...offeredActions.map(([words, text]) => {
     const button = createTextElement("button", words);
     button.setAttribute("role", "menuitem");
     button.title = text;
     button.addEventListener("click", () => addLinesAndRun(text));
     return button;
-  }), createTextElement("small", !list.length ? "No fault would have an effect here." : isSaved ? OTHER_FAULTS_ADVICE : ""));
+  }), ...notes.filter(Boolean).map((text) => createTextElement("small", text)));
   actionMenu.hidden = false;
   const box = actor.getBoundingClientRect(), left = Math.max(8, Math.min(box.right + 6, window.innerWidth - actionMenu.offsetWidth - 8));
   // If the menu does not fit on the right, open it below, so that it does not hide its target.

@@ -2,11 +2,11 @@
 // repeats the run from its beginning.
 /**
  * @typedef {{ text: string, isOn: boolean }} Line
- * @typedef {{ line: string, kind: "done" | "refused" | "waiting" | "never" | "unknown", text: string }} LineResult
- * @typedef {{ failure: string | null, results: LineResult[], error: { line: number, why: string } | null, stage: StageFacts, milliseconds: number }} Answer
+ * @typedef {{ line: string, kind: "done" | "refused" | "waiting" | "interrupted" | "never" | "unknown", text: string }} LineResult
+ * @typedef {{ failure: string | null, skipped: string | null, results: LineResult[], error: { line: number, why: string } | null, stage: StageFacts, milliseconds: number }} Answer
  *   The result of a run, from `program.rs`.
  * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, randomDecisions: string, testCommand: string,
- *   outline: Step, isSaved: boolean, moment: number | null }}
+ *   outline: Step, isSaved: boolean, moment: number | null, offered: { restarts: boolean, requests: boolean, raft_commands: boolean } }}
  */
 const initialRunSettings = JSON.parse(element("played").textContent);
 // The seed and the schedule of the current run.

@@ -72,6 +72,7 @@ element("save-all").addEventListener("click", () => keepAndReport(() => savePage
 
 // Asks for a name before the run is saved as a test.
 const testNameForm = element("naming"), testName = element("test-name");
+let isSavingTest = false;
 element("save-test").addEventListener("click", () => {
   testNameForm.hidden = !testNameForm.hidden;
   testName.value ||= lastItem(runRequest.lines)?.text.split(": ").pop().slice(0, testName.maxLength) ?? "no faults";
@@ -79,9 +80,12 @@ element("save-test").addEventListener("click", () => {
 });
 testNameForm.addEventListener("submit", (event) => {
   event.preventDefault();
+  // A second Enter must not save the test again.
+  if (testNameForm.hidden || isSavingTest) return;
+  isSavingTest = true;
   keepAndReport(async () => {
     const command = await (await post("test", requestBodyOf(runRequest.lines, { name: testName.value }))).text();
     testNameForm.hidden = true;
     return `Saved. To run it: ${command}`;
-  });
+  }).finally(() => { isSavingTest = false; });
 });

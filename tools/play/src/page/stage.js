@@ -5,7 +5,7 @@ const STAGE_WIDTH = 500, STAGE_HEIGHT = 400;
 /**
  * What `stage.rs` has determined about the displayed run. Captions are indexed by message.
  * @typedef {{ owner: number, is_in_place: boolean, description: string }} Shard
- * @typedef {{ captions: [string, string][], shard_tables: { at: number, num: number, shards: Shard[] }[] }} StageFacts
+ * @typedef {{ captions: [string, string][], shard_tables: { at: number, num: number, shards: Shard[] }[], client_names: string[] }} StageFacts
  * @type {StageFacts}
  */
 let stageFacts;
@@ -154,6 +154,14 @@ function messageProgressAt(m, moment) {
   return replied === null || moment < replied ? null : progressBetween(replied, until, true);
 }
 
+// Returns how far a request has travelled that arrives when no caller waits for it.
+function lateRequestProgressAt(m, moment) {
+  const sent = plain[messages.send[m]];
+  return { share: (moment - sent) / (plain[messages.late[m]] - sent), isReply: false, isLost: false, isLate: true };
+}
+
+const captionOfLateRequest = (m) => (messages.deliver[m] >= 0 ? "a late copy" : "a late request");
+
 // Returns the letter that labels the dot of a message with this RPC method.
 const letterForMethod = (method) => (/submit/i.test(method) ? "C" : /vote/i.test(method) ? "V" : /append_entries|heartbeat/i.test(method) ? "A" : /snapshot/i.test(method) ? "S" : method.split(".").pop()[0].toUpperCase());
 
@@ -161,20 +169,23 @@ function showMessages(moment) {
   const visibleDotKeys = new Set();
   for (let m = 0; m < messages.send.length && plain[messages.send[m]] <= moment; m++) {
     // This loop visits every earlier message in each frame, so skip finished ones cheaply.
-    if (seenUntil[m] <= moment || !spots[messages.to[m]] || !spots[messages.from[m]]) continue;
-    const progress = messageProgressAt(m, moment);
-    if (!progress) continue;
-    const key = `${m}${progress.isReply}`;
-    visibleDotKeys.add(key);
-    if (!dots.has(key)) dots.set(key, buildMessageDot(m, progress.isReply));
-    moveDot(dots.get(key), m, progress);
+    const isLateUnderWay = messages.late[m] >= 0 && moment < plain[messages.late[m]];
+    if ((seenUntil[m] <= moment && !isLateUnderWay) || !spots[messages.to[m]] || !spots[messages.from[m]]) continue;
+    for (const progress of [isLateUnderWay && lateRequestProgressAt(m, moment), moment < seenUntil[m] && messageProgressAt(m, moment)]) {
+      if (!progress) continue;
+      const isLate = "isLate" in progress, key = `${m} ${progress.isReply} ${isLate}`;
+      visibleDotKeys.add(key);
+      if (!dots.has(key)) dots.set(key, buildMessageDot(m, progress.isReply, isLate));
+      moveDot(dots.get(key), m, progress);
+    }
   }
   for (const [key, dot] of dots) if (!visibleDotKeys.has(key)) { dot.remove(); dots.delete(key); }
 }
 
-function buildMessageDot(m, isReply) {
+function buildMessageDot(m, isReply, isLate) {
+  const name = isLate ? `${captionOfLateRequest(m)}: ${nameOfMessage(m, false)}` : nameOfMessage(m, isReply);
   const colour = isReply ? replyColour(m) : messageColour(m), method = strings[messages.method[m]];
-  const dot = createSvgElement("g", { class: "message", tabindex: 0, role: "button", "aria-label": nameOfMessage(m, isReply), "data-message": nameOfMessage(m, isReply) });
+  const dot = createSvgElement("g", { class: "message", tabindex: 0, role: "button", "aria-label": name, "data-message": name });
   const text = createSvgElement("text", { y: 3.6 });
   text.textContent = letterForMethod(method);
   text.style.fill = isReply ? colours.ink : colours.panel;
@@ -182,7 +193,7 @@ function buildMessageDot(m, isReply) {
   Object.assign(circle.style, { fill: isReply ? colours.panel : colour, stroke: colour });
   const openMessageMenu = (event) => openMenu(event, nameOfMessage(m, isReply), messageActions(m, isReply), messageLines(m).slice(1));
   const captionElement = createSvgElement("text", { y: 20, class: "words" });
-  captionElement.textContent = stageFacts.captions[m][isReply ? 1 : 0];
+  captionElement.textContent = isLate ? captionOfLateRequest(m) : stageFacts.captions[m][isReply ? 1 : 0];
   dot.append(createSvgElement("circle", { r: 17, class: "hit" }), circle, text, captionElement, createSvgElement("path", { class: "cross" }));
   dot.addEventListener("click", openMessageMenu);
   dot.addEventListener("keydown", (event) => { if (event.key === "Enter") openMessageMenu(event); });
@@ -241,8 +252,10 @@ function narrationBefore(now) {
 
 // The topics of the events that are listed as recent, and the maximum length of that list.
 const NOTABLE_TOPICS = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
+const isLateDelivery = (at) => messages.late[messageOf[at]] === at;
 // Returns the description of an event, preceded by the name of its lane.
 function describeEvent(at) {
+  if (isLateDelivery(at)) return `${captionOfLateRequest(messageOf[at])} arrives: ${nameOfMessage(messageOf[at], false)}`;
   const lane = data.lanes[ev.lane[at]], subject = !lane ? "" : lane.kind === "shards" ? `${lane.group}: ` : `${laneTitle(lane)} `;
   return subject + strings[ev.label[at]];
 }
@@ -250,7 +263,8 @@ function describeEvent(at) {
 function showRecentEvents(now) {
   const recent = [];
   for (let at = now - 1; at >= 0 && recent.length < RECENT_MAX; at--) {
-    if (!isHop[at] && (NOTABLE_TOPICS.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]])) && ev.t[at] > 0) recent.push(at);
+    const isNotable = isHop[at] ? isLateDelivery(at) : NOTABLE_TOPICS.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]]);
+    if (isNotable && ev.t[at] > 0) recent.push(at);
   }
   element("caption").replaceChildren(createTextElement("b", narrationBefore(now)), recent.length ? describeEvent(recent[0]) : "");
   element("recent").replaceChildren(...recent.map((at) => {
@@ -270,7 +284,9 @@ function showClients(now) {
     const operation = operations[at], isOver = operation.to !== null && operation.to < now, item = document.createElement("li");
     const { output = "", why } = isOver ? fieldsOf(operation.to) : {}, value = fieldsOf(operation.from).value;
     const result = !isOver ? "… waiting for an answer" : why ? `${output}: ${why}` : `✓ ${output}`;
-    item.append(createTextElement("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, result);
+    // The run numbers its clients, and the names of messages use those numbers.
+    const inSchedule = stageFacts.client_names[Number(client.replace("client ", ""))] ?? client;
+    item.append(createTextElement("b", inSchedule === client ? `${client} ` : `${inSchedule} (${client}) `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, result);
     return item;
   }));
 }

@@ -1,5 +1,5 @@
 // Shows the description of the run, and the choices of a schedule that is played step by step.
-/** @typedef {{ text: string, schedule: string, next: Step[] }} Step One step of a schedule, as parsed by `steps.rs`. */
+/** @typedef {{ text: string, schedule: string, start_ms: number, next: Step[] }} Step One step of a schedule, as parsed by `steps.rs`. */
 
 /** Splits a description into sentences, of which the first is its title. @type {(text: string) => string[]} */
 const splitIntoSentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
@@ -11,6 +11,9 @@ function currentStep(step = initialRunSettings.outline) {
   const next = step.next.find(isDone);
   return next ? currentStep(next) : step;
 }
+
+// Returns the time just before the reader's next choice takes effect, or Infinity if there is none.
+const timeOfNextChoice = () => Math.min(...currentStep().next.map(({ start_ms }) => start_ms * 1000 - 1));
 
 function showSteps() {
   const step = currentStep(), [title, ...text] = splitIntoSentences(step.text);

@@ -61,8 +61,10 @@ function playAnimationFrame(time) {
   if (!playbackState.playing) return;
   const elapsedMilliseconds = Math.min(100, time - playbackState.last);
   playbackState.last = time;
-  goToMoment(timeAfterPlayback(playbackState.now, elapsedMilliseconds));
-  if (playbackState.now >= end.plain) return setPlaying(false);
+  // Stop for a choice, because it changes everything that follows.
+  const choiceTime = timeOfNextChoice(), stopTime = playbackState.now < choiceTime ? Math.min(choiceTime, end.plain) : end.plain;
+  goToMoment(Math.min(stopTime, timeAfterPlayback(playbackState.now, elapsedMilliseconds)));
+  if (playbackState.now >= stopTime) return setPlaying(false);
   requestAnimationFrame(playAnimationFrame);
 }
 

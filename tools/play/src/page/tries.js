@@ -18,11 +18,13 @@ function describeLeaders() {
   return leaders.length ? `leads: ${leaders.map(describe).join(", ")}${last.length ? "" : "; at the end nobody"}` : "nobody leads";
 }
 
+const describeSkip = () => answer.skipped && `skipped: ${answer.skipped}`;
+
 // Records the outcome of the current schedule with the code of this build, and selects it. If the
 // schedule is new, `about` describes the change that led to it.
 function recordTriedSchedule(about, build) {
   const text = formatScheduleLines(runRequest.lines), existingIndex = triedSchedules.findIndex((one) => one.text === text);
-  const outcome = answer.error ? `not run, because line ${answer.error.line} is invalid` : answer.failure?.split("\n")[0] ?? describeLeaders();
+  const outcome = answer.error ? `not run, because line ${answer.error.line} is invalid` : answer.failure?.split("\n")[0] ?? describeSkip() ?? describeLeaders();
   const result = { outcome, isWrong: answer.failure !== null, build };
   current = existingIndex >= 0 ? existingIndex : triedSchedules.push({ about, text, parent: current, ...result }) - 1;
   Object.assign(triedSchedules[current], result);
@@ -77,7 +79,18 @@ function showTriedSchedules() {
   const { outcome, isWrong, build } = triedSchedules[current];
   if (answer.error) showPendingOutcome(`Line ${answer.error.line} is invalid, so the picture shows an earlier run.`);
   else if (build !== buildNumber) showPendingOutcome("The code has changed since this run.");
-  else showOutcome(isWrong ? `✕ ${outcome}` : "✓ no invariant is broken", isWrong ? "wrong" : "");
+  else if (isWrong) showOutcome(`✕ ${outcome}`, "wrong");
+  else showOutcome(describeSkip() ?? "✓ no invariant is broken", answer.skipped ? "skipped" : "");
+  showOtherSuspects();
+}
+
+// Lists the wrong events, except those that only repeat the verdict.
+function showOtherSuspects() {
+  if (answer.error) return;
+  const verdict = answer.failure?.split("\n")[0];
+  const others = data.suspects.filter(({ at, why }) => !verdict || (at !== data.failure && !verdict.includes(why.replace(/…$/, ""))));
+  element("failure").textContent = others.map(describeSuspect).join("\n");
+  element("failure").hidden = !others.length;
 }
 
 // Shows the verdict. With the class `pending`, the picture is marked as outdated.

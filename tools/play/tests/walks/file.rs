@@ -83,6 +83,9 @@ fn a_saved_page_opens_from_disk() {
         stage.visit.click(".server.leader");
         stage.visit.wait_for("!acts.hidden");
         assert_eq!(stage.visit.evaluate("acts.querySelectorAll('button').length"), offers);
+        assert_eq!(stage.text("#about").contains("crash a server"), offers > 0);
+        stage.navigate_to(&format!("file://{}?again#t=1.2", file.display()));
+        assert_eq!(stage.text("#now"), "1.200 s");
     }
 }
 
@@ -108,6 +111,9 @@ fn figure_8_ends_with_the_documented_logs() {
     let Some(mut stage) = open_page_offline(&file) else { return };
     let logs = "serverLanes().map((lane) => { const { length, commit, termOf } = serverStateAt(lane, end.plain);
         return Array.from({ length }, (_, at) => termOf(at + 1) + (at < commit ? '*' : '')).join(' '); }).join()";
+    stage.visit.click("#play");
+    stage.visit.wait_for("!playbackState.playing");
+    assert_eq!(stage.text("#now"), "0.640 s", "playback must stop for the first choice");
     for (choices, expected) in [
         (&[1][..], "1*,1*,1*,1*,1*"),
         (&[2, 1], "2*,2*,2*,2*,2*"),

@@ -283,7 +283,7 @@ fn drag_arrow_end(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f6
 /// term by counting replicas.
 #[test]
 fn a_user_can_click_through_the_figure_8_scenario() {
-    let served = PlayServer::new(&["2A"]);
+    let served = PlayServer::new(&["2C"]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
     assert_eq!(play_figure_8(&mut stage), "✓ no invariant is broken");
 }
@@ -292,7 +292,7 @@ fn a_user_can_click_through_the_figure_8_scenario() {
 /// `u` undoes the crash.
 #[test]
 fn the_page_works_with_the_keyboard_alone() {
-    let served = PlayServer::new(&["2A"]);
+    let served = PlayServer::new(&["2C"]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     let is_leader = "document.activeElement.matches('.server.leader')";
@@ -307,9 +307,9 @@ fn the_page_works_with_the_keyboard_alone() {
         stage.visit.press_key(key);
     }
     stage.visit.wait_for("triedSchedules.length === 2");
-    assert!(stage.is_true("runRequest.lines[0].text.endsWith(': crash for 500 ms')"));
+    assert!(stage.is_true("lastItem(runRequest.lines).text.endsWith(': crash for 500 ms')"));
     let has_crashed = "document.activeElement.matches('.server.down')";
     assert!(stage.is_true(has_crashed), "the keyboard focus must stay on that server");
     stage.visit.press_key("u");
-    stage.visit.wait_for("current === 0 && runRequest.lines.length === 0");
+    stage.visit.wait_for("current === 0 && runRequest.lines.length === 3");
 }

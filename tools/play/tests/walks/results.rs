@@ -34,12 +34,11 @@ fn suggested_requests(stage: &mut PlayPage, part: &str) -> Vec<String> {
         let cell = row.and_then(|row| row.split('|').nth(3)).expect("the part has a row");
         cell.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>()
     };
-    // The rows of these parts refer to an earlier row.
-    let inherited = match part {
-        "2B" | "2C" | "2D" => of_part("2A"),
-        "4B" => of_part("3A"),
-        _ => Vec::new(),
-    };
+    if stage.is_true("element('ask').hidden") {
+        return of_part(part);
+    }
+    // The row of this part refers to an earlier row.
+    let inherited = if part == "4B" { of_part("3A") } else { Vec::new() };
     let filled_in = stage.visit.evaluate("element('call').value");
     [vec![filled_in.as_str().expect("a text").to_owned()], of_part(part), inherited].concat()
 }
@@ -47,6 +46,7 @@ fn suggested_requests(stage: &mut PlayPage, part: &str) -> Vec<String> {
 #[test]
 fn each_line_shows_what_became_of_it() {
     let (never, waiting) = ("had no effect in this run", "still waiting when the run ends");
+    let interrupted = "begun, but another line or the test ended or replaced it";
     for_each_play_page(&["2A", "3A", "4B"], |stage, part| {
         let lines: &[(&str, &str)] = match part {
             "2A" => &[
@@ -54,11 +54,18 @@ fn each_line_shows_what_became_of_it() {
                 ("client at 9 ms: calls start a", "refused: no server is the leader"),
                 ("client at 900 ms: calls start a on 1", "refused: server 1 is not the leader"),
                 ("client at 900 ms: calls start a on 0", "done: entry 1 on server 0"),
-                ("1 at 1 s: crash for 100 ms", "done"),
+                ("1 at 1 s: crash for 100 ms", interrupted),
                 ("1 at 1.05 s: crash", "done"),
                 ("1 at 1.05 s: crash", never),
                 ("2 at 1 s: reconnect", never),
-                ("7 at 1 s: crash", never),
+                ("2 at 2 s: crash for 5 s", "done"),
+                ("3 at 2 s: cut for 200 s", "begun, but the run ends first"),
+                ("0 to 3 at 1 s: crash", "refused: a link can only be cut or reconnected"),
+                (
+                    "7 at 1 s: crash",
+                    "had no effect, because there is no server `7`; the servers are 0, 1, 2, 3",
+                ),
+                ("0 at 9: crash", "had no effect, because `9` is not a time such as 900 ms"),
                 ("append_entries 2 from 0 to 2: waits 9 s", waiting),
             ],
             "3A" => &[
@@ -150,7 +157,7 @@ fn apply_random_actions(stage: &mut PlayPage, part: &str, seed: u64) {
     while count(stage) < wanted {
         let before = count(stage);
         stage.visit.evaluate(&format!("goToMoment({})", rng.random_range(1_000..2_400_000)));
-        if rng.random_ratio(1, 4) {
+        if !requests.is_empty() && rng.random_ratio(1, 4) {
             ask(stage, &requests[rng.random_range(0..requests.len())]);
         } else {
             choose_from_a_menu(stage, &mut rng);

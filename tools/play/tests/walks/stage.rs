@@ -124,6 +124,19 @@ fn expected_captions<'a>(
     ]
 }
 
+/// The description of this page promises a late copy of a request, and an answer from the server
+/// that has restarted.
+#[test]
+fn a_duplicated_request_is_on_the_stage() {
+    let schedule = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/pages/3B.schedule");
+    let served = PlayServer::new(&["3B", "--schedule", schedule]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    stage.visit.evaluate("goToMoment(2300000)");
+    assert_eq!(stage.text("[data-message$='submit 3 from client 1 to 0'] .words"), "a late copy");
+    stage.visit.evaluate("goToMoment(end.plain)");
+    assert_eq!(stage.leader_name(), "1");
+}
+
 /// A new leader gets far ahead of one that is cut off with an entry of its own.
 #[test]
 fn the_table_of_logs_shows_a_conflicting_entry() {
@@ -160,7 +173,7 @@ fn a_value_is_marked_if_and_only_if_it_is_cut_short() {
     let expected = [
         "client 0 Get x ✓ 12",
         &format!("client 1 Get z ✓ …{}", &long[..40]),
-        "client 2 Get y ✓ a[1]",
+        "extra client (client 2) Get y ✓ a[1]",
     ];
     assert_eq!(stage.text("#clients"), expected.concat());
 }

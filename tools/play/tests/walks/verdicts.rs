@@ -35,6 +35,8 @@ fn an_invalid_line_has_no_verdict_and_can_be_undone() {
     }
     stage.add_lines("1 at 1900 ms: crash\n2 at 1900 ms: crash");
     assert_contains_all(&stage.text("#tries li:last-child"), &["at the end nobody"]);
+    stage.add_lines("0 at 900 ms: new disk after 500 ms");
+    assert_contains_all(&stage.text("#outcome"), &["skipped: ", "DISK=1"]);
     stage.assert_no_errors();
 }
 
@@ -138,6 +140,7 @@ fn undo_returns_to_what_was_shown_last_and_leaves_no_failure() {
         let panels = "turn.then(() => ['outcome', 'failure', 'what'].map((id) => element(id).textContent).join())";
         let shown = stage.visit.evaluate(panels).to_string();
         assert_eq!(shown.contains("it counts 3"), has_failure, "after {button}: {shown}");
+        assert_eq!(stage.text("#failure"), "", "the verdict must not be repeated");
     }
 }
 
@@ -160,8 +163,8 @@ fn two_tests_cannot_be_saved_under_one_name() {
         let Some(mut stage) = PlayPage::open(&served) else { return };
         stage.visit.click("#save-test");
         stage.visit.type_text(name);
-        stage.visit.click_with("#naming button", 2, |_| {});
-        stage.visit.wait_for("element('kept').textContent");
+        stage.visit.evaluate("[1, 2].forEach(() => element('naming').requestSubmit())");
+        stage.visit.wait_for("element('kept').textContent && !isSavingTest");
         assert_contains_all(&stage.text("#kept"), &[result]);
     }
 }

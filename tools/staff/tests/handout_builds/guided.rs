@@ -76,7 +76,7 @@ fn check_unit_test(workspace: &Workspace, lab: Lab, body: &str, expected: &str) 
 }
 
 /// Gives the workspace our functions of its first `reached` milestones.
-fn fill_in(workspace: &Workspace, scope: &HandoutScope, reached: usize) {
+pub(super) fn fill_in(workspace: &Workspace, scope: &HandoutScope, reached: usize) {
     let lab = Handout::lab_folder_after(&workspace.reference, scope, reached).expect("a handout");
     let sources = Path::new(scope.lab().folder()).join("src");
     for (path, bytes) in lab.files().filter(|(path, _)| path.starts_with(&sources)) {

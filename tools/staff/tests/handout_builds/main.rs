@@ -17,7 +17,7 @@
 //! | `journey` | does a whole course in one workspace, and hands in each lab |
 //! | `milestones` | checks `make next` during that journey |
 //! | `page_commands` | tries every command on the pages of a whole course |
-//! | `play` | checks that `make play-2A` follows the student's edits |
+//! | `play` | checks that `make play-2A` follows the student's edits, and needs no later part |
 //! | `replays` | checks that what the page of `make play` hands out repeats its run |
 //! | `planted_bugs` | checks that the report of a failed test leads to its cause |
 //! | `warnings` | checks that the compiler warns of real mistakes |
@@ -196,6 +196,9 @@ fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     if name == "blank-2" {
         commands::check_hand_in_of_unwritten_raft(workspace);
         play::check_play_page(workspace);
+    }
+    if name == "2A" {
+        play::check_menus_of_half_finished_raft(workspace);
     }
     if name == "blank-4B" {
         planted_bugs::check_planted_bugs(workspace);

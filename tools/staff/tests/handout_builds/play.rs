@@ -4,12 +4,16 @@
 //! has nothing but the interface. A compile error must be shown with its file and line. A run that
 //! is saved as a test must give the same result as in the browser. The test saves the classic Raft
 //! over the empty one, breaks it, and repairs it.
+//!
+//! In a guided handout, the page of a finished part must need nothing from a later part.
 
 use std::{fs, path::Path};
 
+use milestones::Guide;
+use staff::handout::{HandoutScope, Lab};
 use test_support::{PlayPage, PlayServer, assert_contains_all};
 
-use crate::{commands::run_make, workspace::Workspace};
+use crate::{commands::run_make, guided::fill_in, workspace::Workspace};
 
 /// An edit that makes a new leader panic with an index out of bounds.
 const LEADER_PANIC_EDIT: [&str; 2] =
@@ -83,6 +87,66 @@ pub(super) fn check_play_page(workspace: &Workspace) {
         &logs,
         &["log ends with entry 2 of term", "committed up to 2", "applied up to 2"],
     );
+}
+
+/// Plays a guided Raft at the end of 2A and of 2B, which saves nothing and has no later function.
+pub(super) fn check_menus_of_half_finished_raft(workspace: &Workspace) {
+    let scope = HandoutScope::guided(Lab::RAFT, None).expect("Raft has a guided handout");
+    workspace.write_handout(&scope);
+    let mut reached = 0;
+    for step in &scope.steps()[..2] {
+        reached += Guide::all_of(step).count();
+        fill_in(workspace, &scope, reached);
+        for file in ["rules.rs", "request_vote.rs"] {
+            let (path, mark) =
+                (workspace.folder.join("raft/src").join(file), "self.unsaved.term_or_vote = true;");
+            assert_contains_all(&read(&path), &[mark]);
+            fs::write(&path, read(&path).replace(mark, "")).expect("it can be written");
+        }
+        let mut command = workspace.command("make");
+        command.args([&format!("play-{}", step.name), "ARGS=--no-browser"]);
+        let served = PlayServer::spawn(command);
+        let Some(mut stage) = PlayPage::open(&served) else { return };
+        stage.disable_autoplay();
+        let leader = format!("[data-server='{}']", stage.leader_name());
+        for target in [&leader, ".server.follower", ".link-hit", ".message"] {
+            assert!(take_every_item(&mut stage, target, true) > 0, "{target} has no menu");
+        }
+        if !stage.is_true("element('ask').hidden") {
+            stage.visit.click("#ask button");
+            stage.visit.evaluate("turn");
+            assert_eq!(stage.text("#outcome"), "✓ no invariant is broken", "{}", step.name);
+        }
+    }
+}
+
+/// Takes each item in the menu of the element `target` and undoes it, and returns their number. If
+/// `repeats` is true, it also takes the items that this menu has once the first has taken effect.
+fn take_every_item(stage: &mut PlayPage, target: &str, repeats: bool) -> usize {
+    let now = stage.visit.evaluate("playbackState.now");
+    let open = format!(
+        "goToMoment({now}); document.querySelector(\"{target}\")?.dispatchEvent(new MouseEvent('click'))"
+    );
+    let mut taken = 0;
+    loop {
+        let button = format!("#acts:not([hidden]) button:nth-of-type({})", taken + 1);
+        stage.visit.evaluate(&format!("closeMenu(); {open}"));
+        if !stage.is_true(&format!("document.querySelector('{button}')")) {
+            stage.visit.evaluate("closeMenu()");
+            return taken;
+        }
+        stage.visit.click(&button);
+        let schedule =
+            stage.visit.evaluate("turn.then(() => formatScheduleLines(runRequest.lines))");
+        assert_eq!(stage.text("#outcome"), "✓ no invariant is broken", "{schedule}");
+        if repeats {
+            stage.visit.evaluate(&format!("goToMoment({now} + 5000)"));
+            take_every_item(stage, target, false);
+        }
+        stage.visit.click("#undo");
+        stage.visit.evaluate("turn");
+        taken += 1;
+    }
 }
 
 pub(super) fn read(file: &Path) -> String {

@@ -140,7 +140,7 @@ const PROMISED_EVENTS: [(&str, &str, &[&str]); 17] = [
     ("play-2D", "1 at 802 ms: crash for 500 ms", &["event=taken by the service", "server=1; event=installed from the leader"]),
     ("play-3A", "", &["op=Append", "why=reply lost", "event=send; from=client 1", "event=by majority; index=3", "op=Get; output=12"]),
     ("play-3B", "", &["server=1; event=taken by the service; index=7", "t=2000000; server=1; event=comes up; commit=7",
-        "event=deliver late", "server=1; event=commands; from=8; to=8", "op=Get; output=1234567"]),
+        "event=deliver late", "server=1; event=commands; from=8; to=8", "server=1; event=elected", "op=Get; output=1234567"]),
     ("play-4A", "", &["shards=[1, 1, 1, 1, 1, 2, 2, 2, 2, 2]", "shards=[2, 2, 2, 2, 2, 2, 2, 2, 2, 2]"]),
     ("play-4B", "", &["event=served; gid=100; shard=7", "event=carried; keys=a", "event=served; gid=101; shard=7", "op=Get; output=12"]),
 ];
