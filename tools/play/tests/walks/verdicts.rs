@@ -78,7 +78,8 @@ fn a_reload_keeps_the_schedule_and_a_double_click_removes_one_line() {
 /// after the server has answered another request for a run.
 #[test]
 fn a_click_that_ends_an_edit_acts_once_on_the_edited_schedule() {
-    let served = PlayServer::new(&["2A"]);
+    let empty = tempfile::NamedTempFile::new().expect("a temporary file");
+    let served = PlayServer::new(&["2B", "--schedule", &empty.path().display().to_string()]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     stage.add_lines("0 at 900 ms: crash\n1 at 900 ms: cut");
