@@ -24,7 +24,7 @@ pub(crate) struct Fault {
 
 /// The actions that a test's page offers besides network faults and permanent crashes. A page offers
 /// nothing for which the learner would have to write a later part.
-#[derive(Clone, Copy, Default, Serialize)]
+#[derive(Clone, Copy, Serialize)]
 pub(crate) struct OfferedActions {
     /// Whether a server can restart, which needs persistence.
     restarts: bool,
