@@ -61,16 +61,8 @@ pub struct Unwritten {
 pub fn first_unwritten(root: &Path, lab: &Lab, functions: &[Function]) -> Option<Unwritten> {
     functions.iter().find_map(|function| {
         let file = file_of(function, lab);
-        let source = read_text(&root.join(&file));
-        // A lab without marked unit tests has other placeholders, which only their comment reveals.
-        let other_placeholder = || {
-            let (first, lines) = text_of(function, &source)?;
-            let has_comment = lines.iter().any(|it| it.contains(": replace this placeholder "));
-            (has_comment && unit_tests_of_milestones(root, lab).is_empty())
-                .then_some((first, false))
-        };
-        let stub = line_of_stub(function, &source).map(|it| (it, function.placeholder.is_none()));
-        let (line, is_todo) = stub.or_else(other_placeholder)?;
+        let line = line_of_stub(function, &read_text(&root.join(&file)))?;
+        let is_todo = function.placeholder.is_none();
         Some(Unwritten { function: function.name.to_owned(), file, line, is_todo })
     })
 }
@@ -143,22 +135,5 @@ mod tests {
         assert_eq!(line(todo.until_then(""), borrow), Some(2));
         assert_eq!(line(todo.until_then("true"), &format!("{borrow}vote(); true")), None);
         assert_eq!(line(todo.until_then(""), "if to > 0 {}"), None);
-    }
-
-    #[test]
-    fn a_placeholders_comment_counts_only_in_a_lab_without_marked_unit_tests() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let (root, lab) = (folder.path(), course::lab_named("2").expect("a lab"));
-        let write = |path, text| std::fs::write(root.join(path), text).expect("it is ours");
-        std::fs::create_dir_all(root.join("raft/src")).expect("it is ours");
-        write("Cargo.toml", "metadata = { lab = \"2\", style = \"guided\" }");
-        let save =
-            "fn save() {\n    // Lab 2C: replace this placeholder for milestone 1.\n    f()\n}";
-        write("raft/src/a.rs", save);
-        let functions = [Function { file: "a.rs", name: "save", placeholder: Some("g()") }];
-        assert_eq!(first_unwritten(root, lab, &functions).map(|it| it.line), Some(1));
-        let test = "// milestone: 2A ask-for-votes: tick\n/// It ticks.\n#[test]\nfn ticks() {}";
-        write("raft/src/tests.rs", test);
-        assert_eq!(first_unwritten(root, lab, &functions), None);
     }
 }

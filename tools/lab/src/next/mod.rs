@@ -24,7 +24,7 @@ mod unit_screen;
 mod unit_tests;
 mod walk;
 
-use std::{env, io, os::unix::process::CommandExt, process::Command};
+use std::io;
 
 use progress::{Mark, Outcome};
 use run_protocol::{
@@ -176,8 +176,7 @@ async fn show_next_milestone(
 ) -> io::Result<u8> {
     let Some(mut stop) = walk::first_open_milestone(checker, steps).await? else {
         print_line(&screen::all_reached(checker, steps, kind))?;
-        return env::var_os(workspace::DRIVER_FOR_UNIT_TESTS_VARIABLE)
-            .map_or(Ok(PASSED), |driver| Err(Command::new(driver).args(["next", "--"]).exec()));
+        return Ok(PASSED);
     };
     let is_task = stop.outcome == Outcome::NotBegun;
     if let Cause::Run(unmet) = &mut stop.cause

@@ -2,11 +2,10 @@
 
 use std::{fs, path::Path};
 
-use milestones::{Guide, UNIT_TEST_MARK, list_by_file};
+use milestones::{Guide, list_by_file};
 use run_protocol::course::Step;
 use staff::handout::{Handout, HandoutScope, Lab};
-use test_support::{assert_contains_all, output_to_string};
-use xtask::guided::unit_tests_of_milestones;
+use test_support::output_to_string;
 
 use crate::{commands::run_make, play::read, workspace::Workspace};
 
@@ -49,30 +48,6 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
         screen.contains("passes its official tests") && !screen.contains("unit test"),
         "{screen}"
     );
-
-    // Without marks, as in a lab that release 8f9fa17e handed out, all tests run at the lab's end.
-    for (file, _) in unit_tests_of_milestones(&workspace.folder, lab.course_table_entry()) {
-        let path = workspace.folder.join(file);
-        fs::write(&path, read(&path).replace(UNIT_TEST_MARK, "//")).expect("it can be written");
-    }
-    assert_contains_all(&run_make(workspace, 0, &["next"]), &["They pass."]);
-    check_unit_test(workspace, lab, "panic!()", "1 of them did not pass:\n    planted\n");
-    // Check a compile error, a crash and a hang in only one lab, because the hang takes a minute.
-    if lab == Lab::SHARDCTRLER {
-        check_unit_test(workspace, lab, "missing()", "They do not compile.");
-        check_unit_test(workspace, lab, "std::process::abort()", "One of them has crashed.");
-        let hang = "loop { std::thread::park() }";
-        check_unit_test(workspace, lab, hang, "planted (stopped after a minute)\n");
-    }
-}
-
-/// Adds a unit test with this body to a finished lab, and checks that `make next` reports it and
-/// still succeeds.
-fn check_unit_test(workspace: &Workspace, lab: Lab, body: &str, expected: &str) {
-    let path = workspace.folder.join(lab.folder()).join("tests/planted.rs");
-    fs::write(path, format!("//! Fails.\n\n#[test]\nfn planted() {{\n    {body}\n}}\n"))
-        .expect("it can be written");
-    assert_contains_all(&run_make(workspace, 0, &["next"]), &[expected]);
 }
 
 /// Gives the workspace our functions of its first `reached` milestones.

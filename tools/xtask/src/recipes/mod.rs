@@ -6,7 +6,6 @@ pub(crate) mod project;
 pub(crate) mod real_servers;
 pub(crate) mod reuse;
 pub(crate) mod teaching;
-mod unit_tests;
 pub(crate) mod word_count;
 
 use course::Lab;
