@@ -22,8 +22,8 @@ use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
 
 use crate::{
     explaining::{
+        explanation::{Explanation, Part, rows_left, rows_of},
         last_events,
-        screen::{Explanation, Part, rows_left, rows_of},
         source_functions::is_given_code,
         task_lines,
     },

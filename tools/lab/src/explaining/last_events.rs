@@ -10,7 +10,7 @@ use trace::{
     invariants::suspect,
 };
 
-use crate::explaining::screen::rows_of;
+use crate::explaining::explanation::rows_of;
 
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER_MESSAGE: &str = "expected one leader, got none";

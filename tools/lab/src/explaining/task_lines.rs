@@ -13,7 +13,7 @@ use runner::{
 };
 
 use crate::explaining::{
-    screen::{Explanation, Part},
+    explanation::{Explanation, Part},
     source_functions::is_given_code,
 };
 

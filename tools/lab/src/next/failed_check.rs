@@ -14,8 +14,8 @@ use super::{
 };
 use crate::{
     explaining::{
+        explanation::rows_left,
         failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
-        screen::rows_left,
     },
     running::{plan::runs_programs, report::JobOutcome},
 };

@@ -19,7 +19,7 @@ use super::{
     unit_tests::{UNIT_TESTS_ID, UnitFailure, UnitTests},
 };
 use crate::{
-    explaining::{failure::replay_line, screen::printed_line, source_functions::function_at},
+    explaining::{explanation::printed_line, failure::replay_line, source_functions::function_at},
     running::blocking_call::note_for_last_screen,
 };
 
