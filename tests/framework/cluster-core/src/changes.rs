@@ -38,6 +38,11 @@ pub(crate) fn trace_inferred_role(server: &str, (role, term): (&'static str, u64
     tracing::trace!(target: "tests", topic, server, role, term, "{role}");
 }
 
+/// Writes an event for an entry that a server without `status()` has delivered.
+pub(crate) fn trace_applied_entry(server: &str, index: u64) {
+    tracing::trace!(target: "tests", topic = "APPLY", server, index, "applied");
+}
+
 /// Lists the differences between a server's previous and current status.
 fn status_changes(before: Option<&Status>, now: &Status) -> Vec<StatusChange> {
     let was = |number: fn(&Status) -> u64| before.map_or(0, number);

@@ -11,7 +11,7 @@ use labrpc::Listener;
 use raft_storage::status::Status;
 use referee::{Observation, Rule, ServerActivity};
 use run_protocol::{Clock, RuleStatistics};
-use simulator::{Lock, Sim};
+use simulator::{Accusation, Lock, Sim};
 
 use crate::changes;
 
@@ -106,6 +106,12 @@ impl RefereeHandle {
 
     /// Reports that the service on `server` has received the command at `index` from Raft.
     pub(crate) fn observe_applied_command(&self, server: usize, index: u64, command: &[u8]) {
+        if self.sim.must_record_server_states() {
+            let ObservedServer { name, last, inferred, .. } = &self.states.lock()[server];
+            if last.is_none() && inferred.is_some() {
+                changes::trace_applied_entry(name, index);
+            }
+        }
         self.check_observation(Observation::Applies { server, index, command });
     }
 
@@ -159,7 +165,9 @@ impl RefereeHandle {
     fn check_observation(&self, seen: Observation<'_>) {
         let found = self.pure.lock().observe(self.sim.now(), seen);
         if let Some(finding) = found.filter(|_| !self.is_muted.load(Ordering::Relaxed)) {
-            self.sim.checks().report_warning(finding.rule.place_in_figure(), finding.to_string());
+            let server = self.states.lock()[finding.server].name.clone();
+            let accusation = Accusation { server, at: finding.at, message: finding.to_string() };
+            self.sim.checks().report_accusation(finding.rule.place_in_figure(), accusation);
         }
     }
 }

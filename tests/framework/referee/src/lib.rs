@@ -50,7 +50,7 @@ pub use figure::Rule;
 use group::Group;
 use messages::{LogPosition, Reply, Request};
 use names::FieldNameCache;
-pub use recorded_message::{ExchangeMeaning, RecordedMessage};
+pub use recorded_message::{ExchangeMeaning, RecordedMessage, RequestNumbers};
 pub use replicated::SentLogEntries;
 pub use replication_progress::{AppendEntriesExchange, ReplicationProgress};
 use server::StateBeforeRequest;
@@ -142,6 +142,8 @@ pub struct BrokenRuleReport {
     pub rule: Rule,
     /// A second rule, if the evidence cannot tell which of the two is broken.
     pub alternative: Option<Rule>,
+    /// The number of the server whose message or event has shown it.
+    pub server: usize,
     /// A description of the server that broke the rule, and of the evidence.
     pub why: String,
     /// The time since the start of the run.
@@ -150,7 +152,7 @@ pub struct BrokenRuleReport {
 
 impl fmt::Display for BrokenRuleReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let BrokenRuleReport { rule, alternative, why, at } = self;
+        let BrokenRuleReport { rule, alternative, why, at, .. } = self;
         let alternative = alternative.map(|other| format!(", or {other}")).unwrap_or_default();
         write!(f, "{why} ({rule}{alternative}), at {:.3} s", at.as_secs_f64())
     }
@@ -329,7 +331,19 @@ impl Referee {
         }
         .filter(|_| !self.coverage.may_have_unrecognized_messages())?;
         self.broken.get_or_insert(rule);
-        Some(BrokenRuleReport { rule, alternative, why, at })
+        let server = match seen {
+            Observation::Arrives { call, .. }
+            | Observation::Answers { call, .. }
+            | Observation::Returns { call } => self.calls[&call].to,
+            Observation::Asks { from: server, .. }
+            | Observation::Crashes { server, .. }
+            | Observation::Starts { server }
+            | Observation::Leads { server, .. }
+            | Observation::Applies { server, .. }
+            | Observation::Restores { server, .. }
+            | Observation::Resets { server, .. } => server,
+        };
+        Some(BrokenRuleReport { rule, alternative, server, why, at })
     }
 
     /// Returns the suspicious behaviour that best explains a test's failure at time `at`. The
@@ -347,6 +361,7 @@ impl Referee {
         Some(BrokenRuleReport {
             rule: found.rule,
             alternative: None,
+            server: found.server,
             why: found.why.clone(),
             at: found.first,
         })

@@ -42,6 +42,17 @@ pub enum ExchangeMeaning {
     Snapshot,
 }
 
+/// The term and the indexes in a request, in the solution's own numbering.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RequestNumbers {
+    /// The sender's term.
+    pub term: u64,
+    /// The indexes of the first and the last entry, if the request has entries.
+    pub entries: Option<(i64, i64)>,
+    /// The leader's commit index, if the request has it.
+    pub commit: Option<i64>,
+}
+
 impl RecordedMessage<'_> {
     /// Reads this request and the text of its reply, which is empty if there is none. Returns `None`
     /// if the request resembles none in the paper.
@@ -58,6 +69,22 @@ impl RecordedMessage<'_> {
             Request::Install { .. } => Some(ExchangeMeaning::Snapshot),
             Request::Question => None,
         }
+    }
+
+    /// Reads the term and the indexes in this request. Returns `None` if the request resembles none
+    /// in the paper.
+    pub fn numbers(&self) -> Option<RequestNumbers> {
+        let only = |term| RequestNumbers { term, entries: None, commit: None };
+        Some(match read_request(self, &mut FieldNameCache::default())? {
+            Request::Vote { term, .. } | Request::Install { term, .. } => only(term),
+            Request::Append { term, prev, count, commit, .. } => {
+                let entries = prev.zip(count.filter(|count| *count > 0));
+                let entries =
+                    entries.map(|(prev, count)| (prev.index + 1, prev.index + count as i64));
+                RequestNumbers { term, entries, commit }
+            }
+            Request::Question => return None,
+        })
     }
 }
 

@@ -401,7 +401,12 @@ fn describe_entries_after(kept: LogPosition, last: LogPosition) -> String {
     }
 }
 
-/// Formats a log position for a message, such as "entry 5 of term 2".
+/// Formats a log position for a message, such as "entry 5 of term 2". In most logs, index 0 is
+/// only the position before the first entry.
 pub(crate) fn describe_entry(LogPosition { term, index }: LogPosition) -> String {
-    format!("entry {index} of term {term}")
+    if index > 0 {
+        format!("entry {index} of term {term}")
+    } else {
+        format!("index {index} with term {term}")
+    }
 }

@@ -33,7 +33,7 @@ pub(crate) struct Suspicions(Vec<Suspicion>);
 /// One kind of suspicious behaviour that a server has shown at least once.
 pub(crate) struct Suspicion {
     pub(crate) rule: Rule,
-    server: usize,
+    pub(crate) server: usize,
     times: usize,
     pub(crate) first: Duration,
     last: Duration,

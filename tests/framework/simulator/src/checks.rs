@@ -47,6 +47,17 @@ pub(crate) struct BrokenRule {
     pub(crate) message: String,
 }
 
+/// A warning about what one server did at one moment.
+#[derive(Clone, Debug)]
+pub struct Accusation {
+    /// The server's name in the trace.
+    pub server: String,
+    /// The time on the run's clock.
+    pub at: Duration,
+    /// One line that names the rule and the evidence.
+    pub message: String,
+}
+
 /// What has failed a run, as far as that can show that the rule of a milestone is broken.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Proof {
@@ -81,6 +92,8 @@ struct ChecksState {
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<(BrokenRule, Proof)>>,
     first_warning: OnceLock<BrokenRule>,
+    /// The first warning again, if it is about one server and one moment.
+    accusation: OnceLock<Accusation>,
     /// The message about the first server that has restarted without ever having saved its term.
     unsaved_state: OnceLock<String>,
     explainers: Mutex<Vec<PossibleCauseFn>>,
@@ -159,6 +172,20 @@ impl Checks {
     /// one line that names the rule and the evidence.
     pub fn report_warning(&self, rule: &'static str, message: String) {
         self.warn(BrokenRule { rule, message });
+    }
+
+    /// Works like [`Checks::report_warning`], and lets a failure's report show that server's
+    /// messages up to that moment.
+    pub fn report_accusation(&self, rule: &'static str, accusation: Accusation) {
+        if self.rule_of_first_warning().is_none() {
+            self.shared.accusation.get_or_init(|| accusation.clone());
+        }
+        self.report_warning(rule, accusation.message);
+    }
+
+    /// Returns the run's first warning, if that is an accusation.
+    pub(crate) fn accusation(&self) -> Option<&Accusation> {
+        self.shared.accusation.get()
     }
 
     /// Returns whether this run is strict, which means that a warning fails it.

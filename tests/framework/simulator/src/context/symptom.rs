@@ -73,6 +73,15 @@ impl Sim {
         let symptom = declared.map_or(Symptom::from_failure_kind(kind), |it| it.symptom).name();
         let cause = declared.and_then(|it| it.cause);
         let after_warning = self.checks().warning().is_some();
-        tracing::trace!(target: "tests", topic = "TEST", why, file, line, symptom, cause, after_warning, "failure");
+        let accusation = self.checks().accusation();
+        // A panic is reported by the task that has panicked.
+        let panicked = labrpc::tasks::current().filter(|_| kind == FailureKind::Panic);
+        let suspect = accusation.map(|it| it.server.as_str()).or(panicked.as_deref());
+        let accused_at = accusation.map(|it| it.at.as_micros() as u64);
+        let accusation = accusation.map(|it| it.message.as_str());
+        tracing::trace!(
+            target: "tests", topic = "TEST", why, file, line, symptom, cause, after_warning,
+            suspect, accusation, accused_at, "failure"
+        );
     }
 }

@@ -37,32 +37,52 @@ pub fn find_first_bad_event(trace: &Trace) -> Option<BadEvent> {
     broken.or_else(|| find_non_linearizable_answer(trace)).or_else(|| test_failure_finding(trace))
 }
 
-/// If `found` is a test failure that quotes the referee, moves it back to the last event of the
-/// accused server at the time that the referee gives. Returns any other finding unchanged. The
-/// referee ends its line of a failure message with that time (`…, at 1.276 s`), which may be long
-/// before the test noticed.
-pub fn move_finding_to_cause(trace: &Trace, found: BadEvent) -> BadEvent {
-    let earlier = || {
-        let mut lines = found.why.strip_prefix(TEST_FAILURE_PREFIX)?.lines();
+/// The server that a failure concerns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Suspect<'a> {
+    /// The server that the referee has accused, or else the server or client that has panicked.
+    pub server: &'a str,
+    /// The time of the accusation or the panic. The test may have failed much later.
+    pub micros: u64,
+    /// The referee's message.
+    pub accusation: Option<&'a str>,
+}
+
+impl<'a> Suspect<'a> {
+    /// Reads the suspect from the event of a test's failure, if it has one.
+    pub fn of(failure: &'a Event) -> Option<Self> {
+        let EventKind::Fails { why, .. } = failure.kind() else { return None };
+        let Some(server) = failure.text("suspect") else { return Self::of_stored_trace(why) };
+        let micros = failure.number("accused_at").unwrap_or(failure.micros());
+        Some(Self { server, micros, accusation: failure.text("accusation") })
+    }
+
+    /// Parses the failure's message in a trace of an earlier release, which lacks these fields.
+    /// There the referee's line has the form `server 1 … (RULE), at 1.276 s`.
+    fn of_stored_trace(why: &'a str) -> Option<Self> {
+        let mut lines = why.lines();
         let first = lines.next()?;
-        // Use only a rule that the referee found broken, and not one of its suspicions, because a
-        // suspicion does not prove that any event is wrong.
-        let cause = lines
-            .next()
-            .and_then(|line| line.strip_prefix(Failure::EARLIER_WARNING_PREFIX))
-            .unwrap_or(first);
-        let seconds: f64 = cause.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
+        let earlier = lines.next().and_then(|it| it.strip_prefix(Failure::EARLIER_WARNING_PREFIX));
+        let accusation = earlier.unwrap_or(first);
+        let seconds: f64 = accusation.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
         // The time is rounded to milliseconds.
         let micros = ((seconds * 1e6) as u64).saturating_add(500);
-        let server = cause.strip_prefix("server ")?.split(' ').next()?;
-        let event = trace
-            .events
-            .iter()
-            .rposition(|event| event.micros() <= micros && event.server() == server)?;
-        (micros < trace.events[found.event].micros())
-            .then(|| BadEvent { event, why: cause.to_owned() })
-    };
-    earlier().unwrap_or(found)
+        let server = accusation.strip_prefix("server ")?.split(' ').next()?;
+        Some(Self { server, micros, accusation: Some(accusation) })
+    }
+}
+
+/// If `found` is a test failure that follows an accusation of the referee, moves it back to the
+/// accused server's last event at that time. Returns any other finding unchanged.
+pub fn move_finding_to_cause(trace: &Trace, found: BadEvent) -> BadEvent {
+    let failure = &trace.events[found.event];
+    let earlier = Suspect::of(failure).and_then(|Suspect { server, micros, accusation }| {
+        let is_before = |event: &Event| event.micros() <= micros && event.server() == server;
+        let event = trace.events.iter().rposition(is_before)?;
+        let why = accusation.filter(|_| micros < failure.micros())?.to_owned();
+        Some(BadEvent { event, why })
+    });
+    earlier.unwrap_or(found)
 }
 
 /// Returns the answer that makes a history non-linearizable. The test checks the history only at
