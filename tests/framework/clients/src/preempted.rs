@@ -125,7 +125,7 @@ impl PreemptedLeader {
         self.sim.fail(format!(
             "the handler of a {what} on server {} missed its result: the command was applied before the handler began to wait for it\n\
              the test paused the handler's thread for {pause} ms after a call into Raft, and the handler has not replied within {limit} ms; a normal call takes up to {slowest} ms\n\
-             to fix this, hold the service's lock from before Start() until the handler has registered to wait for its result",
+             to fix this, hold the service's lock from before the call of `start` until the handler has registered to wait for its result",
             self.name
         ))
     }

@@ -8,6 +8,7 @@ use crate::{
     calls::Call,
     causes::{self, Cause},
     evidence::{Evidence, Findings},
+    hang::STUCK_CALL_MICROS_MIN,
 };
 
 impl<'a> Call<'a> {
@@ -148,9 +149,19 @@ impl Evidence<'_> {
 
     /// Diagnoses a call of `acquire` or `release` that does not return although the server answers.
     pub(super) fn diagnose_stuck_lock(&self) -> Option<Diagnosis> {
+        let is_stuck = |call: &&Call<'_>| {
+            let steps = self.steps_of(call);
+            let waits_by_itself = call.released_lock().is_some()
+                && call.at.micros + STUCK_CALL_MICROS_MIN <= self.end.micros
+                && steps.iter().all(|step| step.answer.is_some());
+            steps.len() > 3 || waits_by_itself
+        };
         let open =
             self.calls.iter().filter(|call| !call.lock_user().is_empty() && call.answer.is_none());
-        let diagnoses = open.filter(|call| self.steps_of(call).len() > 3).map(|call| {
+        let mut stuck: Vec<_> = open.filter(is_stuck).collect();
+        // An `acquire` waits for a `release`, but never the other way round.
+        stuck.sort_by_key(|call| call.released_lock().is_none());
+        let diagnoses = stuck.into_iter().map(|call| {
             let mut findings = Findings::default();
             self.describe_lock_call(call, &mut findings);
             let cause = self.diagnose_endless_polling(call, &mut findings);

@@ -13,7 +13,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: a handler gets its result however soon the command is applied.
 /// Method: the handler is paused after each call into Raft in turn, until the command has been
 /// applied.
-/// Error: the handler registers to wait for the result only after Start() has returned, in a
+/// Error: the handler registers to wait for the result only after `start` has returned, in a
 /// separate critical section.
 async fn preempted_handler_3a(sim: Sim) {
     let settings =

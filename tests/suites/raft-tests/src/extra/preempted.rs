@@ -18,10 +18,10 @@ pub(super) const CASES: &[Case] = cases! {
 const UNLOCKS_MAX: usize = 8;
 const ALL_SERVERS: [usize; 3] = [0, 1, 2];
 
-/// Goal: Start() checks the role, chooses the index and appends in one atomic step.
+/// Goal: `start` checks the role, chooses the index and appends in one atomic step.
 /// Method: the caller is paused after each unlock in turn, once while another command is started
 /// and once while the server is deposed.
-/// Error: Start() checks the role or reads the index in one critical section, and appends in the
+/// Error: `start` checks the role or reads the index in one critical section, and appends in the
 /// next.
 async fn preempted_start_2b(sim: Sim) {
     let cfg =
@@ -38,8 +38,8 @@ async fn preempted_start_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Pauses a call of Start() after its `nth` unlock, makes a second call meanwhile, and checks the
-/// indices that both return. Returns false if Start() unlocks fewer than `nth` times.
+/// Pauses a call of `start` after its `nth` unlock, makes a second call meanwhile, and checks the
+/// indices that both return. Returns false if `start` unlocks fewer than `nth` times.
 async fn check_start_preempted_by_second_start(
     cfg: &Config,
     preemption: &Preempter,
@@ -56,9 +56,9 @@ async fn check_start_preempted_by_second_start(
             && let CommitWaitOutcome::Committed(found) = cfg.wait(index, 3, Some(term)).await
         {
             cfg.sim().check_rule(found == command, format!(
-                "Start() on server {leader} returned index {index} for {command}, but {found} was committed there\n\
-                 the thread that called Start() was preempted after an unlock, and another \
-                 Start() ran in the meantime; choose the index and append the entry without \
+                "`start` on server {leader} returned index {index} for {command}, but {found} was committed there\n\
+                 the thread that called `start` was preempted after an unlock, and another \
+                 `start` ran in the meantime; choose the index and append the entry without \
                  releasing the lock in between"
             ));
         }
@@ -66,7 +66,7 @@ async fn check_start_preempted_by_second_start(
     true
 }
 
-/// Pauses a call of Start() after its `nth` unlock while the server is deposed, and checks that the
+/// Pauses a call of `start` after its `nth` unlock while the server is deposed, and checks that the
 /// call does not append its command afterwards.
 async fn check_start_preempted_by_election(
     cfg: &Config,
@@ -75,7 +75,7 @@ async fn check_start_preempted_by_election(
     nth: usize,
 ) {
     let meanwhile = async {
-        cfg.sim().narrate(format!("Start() is preempted on server {leader}"));
+        cfg.sim().narrate(format!("`start` is preempted on server {leader}"));
         replace_leader(cfg, leader).await;
         // Advance the log past every index that the old leader could have returned.
         cfg.one(cfg.random_command(), 3, true).await;
@@ -86,9 +86,9 @@ async fn check_start_preempted_by_election(
         .await;
     if let ((index, _, true), Some((last, (term, false)))) = (output, meanwhile) {
         cfg.sim().check_rule(index <= last, format!(
-            "Start() on server {leader} accepted a command for index {index} after the server had \
+            "`start` on server {leader} accepted a command for index {index} after the server had \
              stepped down and become a follower in term {term}\n\
-             the thread that called Start() was preempted after an unlock, and an election took \
+             the thread that called `start` was preempted after an unlock, and an election took \
              place in the meantime; check the role and append the entry without releasing the \
              lock in between"
         ));

@@ -93,7 +93,7 @@ fn check_indices_are_unique(cfg: &Config, answers: &[AcceptedCommand]) {
     for (index, term, command) in answers {
         if let Some(other) = places.insert((index, term), command) {
             let message = format!(
-                "Start() has returned index {index} in term {term} for two commands: {other} and {command}"
+                "`start` has returned index {index} in term {term} for two commands: {other} and {command}"
             );
             cfg.sim().fail(message);
         }
@@ -113,7 +113,7 @@ async fn check_commands_are_at_their_indices(
     for (index, at, command) in answers.iter().filter(|(_, at, _)| at == term) {
         let (_, found) = cfg.n_committed(*index);
         let message = format!(
-            "Start() on server {server} returned index {index} in term {at} for {command}, but \
+            "`start` on server {server} returned index {index} in term {at} for {command}, but \
              the command committed at that index is {found:?}"
         );
         cfg.sim().check(found.as_ref() == Some(command), message);

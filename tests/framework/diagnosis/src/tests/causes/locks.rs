@@ -112,3 +112,14 @@ fn stuck_locks() -> Runs {
         ("lock_id_not_unique", poll(uncertain().write_lock(RIVAL, "own", 0, WrongVersion), own)),
     ]
 }
+
+#[test]
+fn a_holder_that_is_stuck_in_release_comes_before_those_that_wait_for_it() {
+    let mut run = held_run();
+    run.begin_acquire(CLIENT, "l").begin_release(RIVAL);
+    for _ in 0..4 {
+        run.read_lock(CLIENT, Found("rival", 1)).read_lock(RIVAL, Found("rival", 1));
+    }
+    let summary = diagnose(&run.fail(Symptom::Waiting).trace()).expect("a diagnosis").summary;
+    assert!(summary.contains("release"), "{summary}");
+}

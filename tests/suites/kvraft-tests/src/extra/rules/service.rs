@@ -48,7 +48,7 @@ const EXECUTION_TIME: Duration = Duration::from_millis(300);
 /// Goal: a clerk finds the leader, and the leader passes the clerk's Put to Raft.
 /// Method: three clerks, which know the servers in different orders, each put a long value. The
 /// saved Raft state must grow each time.
-/// Error: the clerk asks only one server, or the handler does not call Start().
+/// Error: the clerk asks only one server, or the handler does not call `start`.
 async fn put_reaches_log_3a(sim: Sim) {
     const VALUE_BYTES: usize = 1000;
     let stage = Stage::start(&sim, None).await;
@@ -129,7 +129,7 @@ async fn write_and_read(Stage { cfg, story }: &Stage, key: &str) {
 
 /// Goal: a Put that is not committed does not return.
 /// Method: the leader is cut off, and gets a Put from a client that reaches no other server.
-/// Error: the handler replies as soon as Start() has accepted the command.
+/// Error: the handler replies as soon as `start` has accepted the command.
 async fn uncommitted_put_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
     let leader = stage.cut_off_leader().await;
