@@ -61,7 +61,8 @@ pub(crate) const GUIDES: &[Guide] = &[
     Guide {
         step: "1",
         section: "share-the-work",
-        writes: &[function("coordinator.rs", "may_start").until_then("true")],
+        writes: &[function("coordinator.rs", "may_start")
+            .until_then("self.tasks.range(..task).all(|(_, state)| *state != TaskState::Idle)")],
         revises: &[
             function("coordinator.rs", "assign"),
             function("worker.rs", "work"),

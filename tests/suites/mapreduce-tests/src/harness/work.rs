@@ -32,11 +32,24 @@ impl<'a> JobProgress<'a> {
         Some(Self { entries: &entries[start..], maps, reduces, done_before })
     }
 
-    /// Describes the first reduce task that was assigned before all map tasks were done, if any.
+    /// Describes the first report of a task that the job does not have, or the first reduce task
+    /// that was assigned before all map tasks were done.
     pub(crate) fn describe_broken_rule(&self) -> Option<String> {
         let mut done: BTreeSet<Task> = self.done_before.iter().copied().collect();
-        for entry in self.entries {
+        for (index, entry) in self.entries.iter().enumerate() {
             match entry.event {
+                Event::Reported(task) if !self.has_task(task) => {
+                    let is_own = |other: &&Entry| other.worker == entry.worker;
+                    let mut earlier = self.entries[..index].iter().rev().filter(is_own);
+                    let given = earlier.find_map(|other| match other.event {
+                        Event::Given(task) => Some(format!(" was given {}, but", task_name(task))),
+                        _ => None,
+                    });
+                    let (given, task) = (given.unwrap_or_default(), task_name(task));
+                    return Some(format!(
+                        "a worker{given} reported {task}, which this job does not have"
+                    ));
+                }
                 Event::Reported(task) => drop(done.insert(task)),
                 Event::Given(reduce @ Task::Reduce(_)) => {
                     let early = (0..self.maps).map(Task::Map).find(|map| !done.contains(map));
@@ -51,6 +64,13 @@ impl<'a> JobProgress<'a> {
             }
         }
         None
+    }
+
+    fn has_task(&self, task: Task) -> bool {
+        match task {
+            Task::Map(number) => number < self.maps,
+            Task::Reduce(number) => number < self.reduces,
+        }
     }
 
     /// Returns whether all tasks are done.
@@ -93,7 +113,7 @@ impl<'a> JobProgress<'a> {
             Event::Reported(task) => Some(task),
             _ => None,
         });
-        reported.chain(self.done_before.iter().copied())
+        reported.filter(|task| self.has_task(*task)).chain(self.done_before.iter().copied())
     }
 
     /// Returns the tasks that have been assigned to workers.
@@ -185,6 +205,19 @@ mod tests {
             (102.0, 7, Event::Given(reduce)),
         ]);
         assert_eq!(JobProgress::new(&right).and_then(|work| work.describe_broken_rule()), None);
+    }
+
+    #[test]
+    fn a_task_that_the_job_lacks_is_named_and_not_counted() {
+        let mut events = [0, 1].map(|map| (101.0, 7, Event::Reported(Task::Map(map)))).to_vec();
+        events.push((102.0, 7, Event::Given(Task::Reduce(0))));
+        events.push((103.0, 7, Event::Reported(Task::Map(2))));
+        let entries = journal_entries(&events);
+        let job = JobProgress::new(&entries).expect("the job has begun");
+        let rule = job.describe_broken_rule().expect("the report is wrong");
+        assert!(rule.contains("was given reduce task 0, but reported map task 2"), "{rule}");
+        assert_eq!(job.describe_task_counts(), "tasks done: 2 of 2 maps, 0 of 1 reduces");
+        assert!(!job.is_done());
     }
 
     #[test]
