@@ -18,7 +18,7 @@ SIMULATED_PARTS := $(filter-out 1 mr labrpc labgob sim,$(LAB_PARTS))
 TARGETS := help $(sort $(foreach verb,test soak watch,$(addprefix $(verb)-,$(LAB_PARTS) $(NUMBERS))) \
 	$(addprefix explore-,$(SIMULATED_PARTS) $(NUMBERS)) $(addprefix play-,$(SERVER_PARTS))) \
 	all $(foreach name,$(call column,course_targets),$(name) $(name)-build) \
-	doctor figure2 wc cluster hand-in next progress reuse \
+	doctor figure2 wc cluster hand-in next watch progress reuse \
 	hint logs view why shrink debug debug-build play scenario \
 	handout update grade grade-all statistics zoo \
 	test test-all test-cluster test-disk test-fixtures test-tools \

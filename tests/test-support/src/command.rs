@@ -69,6 +69,19 @@ pub fn output_to_string(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
+/// Returns the path of the full report that a screen names.
+#[track_caller]
+pub fn report_file(screen: &str) -> &str {
+    let row = screen.lines().find_map(|line| line.strip_prefix("more:   "));
+    let row = row.unwrap_or_else(|| panic!("no report is named in:\n{screen}"));
+    row.split_once("  (").map_or(row, |(file, _remark)| file)
+}
+
+/// Joins the lines that a screen has wrapped.
+pub fn unwrapped(screen: &str) -> String {
+    screen.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// Panics unless `text` contains all of `parts`.
 #[track_caller]
 pub fn assert_contains_all(text: &str, parts: &[&str]) {

@@ -21,8 +21,8 @@ mod yaml;
 
 pub use browser::load_page_in_browser;
 pub use command::{
-    LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code,
-    run_lab_expecting_refusal,
+    LabRunner, assert_contains_all, output_to_string, report_file, run_lab_expecting_code,
+    run_lab_expecting_refusal, unwrapped,
 };
 pub use executables::{copy_program, write_script};
 pub use figure_8::play_figure_8;

@@ -22,6 +22,11 @@ pub(crate) fn of_builds(root: &Path) -> PathBuf {
     root.join(RESULTS_FOLDER).join("builds")
 }
 
+/// Returns the file with the check at which `make next` has stopped last.
+pub(crate) fn of_latest_check(root: &Path) -> PathBuf {
+    root.join(RESULTS_FOLDER).join("next").join("latest-check")
+}
+
 /// Replaces a file in one of these folders, so that no reader sees a part of it.
 pub(crate) fn write(file: &Path, text: &str) -> io::Result<()> {
     let folder = file.with_file_name("");

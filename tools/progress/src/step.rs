@@ -253,7 +253,13 @@ pub fn lab_heading(step: &Step) -> String {
 }
 
 /// Lists the step's milestones. Those before the index `current` are shown with their marks.
-pub fn checklist(step: &Step, current: usize, mark_of: impl Fn(&Milestone) -> Mark) -> String {
+/// Later ones keep their ticks if they come before the index `present`, at which the learner works.
+pub fn checklist(
+    step: &Step,
+    current: usize,
+    present: usize,
+    mark_of: impl Fn(&Milestone) -> Mark,
+) -> String {
     let line = |(index, milestone): (usize, &Milestone)| {
         let (mark, remark) = match index.cmp(&current) {
             Ordering::Less => match mark_of(milestone) {
@@ -262,6 +268,9 @@ pub fn checklist(step: &Step, current: usize, mark_of: impl Fn(&Milestone) -> Ma
                 Mark::Skipped => (' ', " (open: you skipped a check)"),
             },
             Ordering::Equal => ('>', ""),
+            Ordering::Greater if index < present && mark_of(milestone) == Mark::Reached => {
+                ('x', " (with earlier code)")
+            }
             Ordering::Greater => (' ', ""),
         };
         format!("  [{mark}] {}. {}{remark}\n", index + 1, milestone.title)

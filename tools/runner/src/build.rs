@@ -85,6 +85,12 @@ pub async fn build_tests_of_lab(
     Ok(test_executables(&output.stdout).pop().filter(|_| output.status.success()))
 }
 
+/// Returns the command with which a person can run those tests without compiling them again.
+pub fn command_for_tests_of_lab(root: &Path, lab: &Lab, target: &str) -> String {
+    let options = options_for_editing(root, lab).into_iter().map(|option| format!(" {option}"));
+    format!("cargo test -p {} {target}{}", lab.solution, options.collect::<String>())
+}
+
 /// Like `build`, but for a copy of a workspace. The copy's crates must have a different version
 /// than the original's. The programs go into `target`, and third-party crates are reused from the
 /// build directory `shared`.

@@ -7,7 +7,10 @@ use run_protocol::{
     course::{Lab, MY_TESTS_SUITE, is_my_test, lab_of_part},
 };
 pub use xtask::compiler_warnings::COMPILER_WARNINGS_VARIABLE;
-use xtask::compiler_warnings::of_crate;
+use xtask::{
+    compiler_warnings::of_crate,
+    screen::{Label, Row},
+};
 
 use crate::real_paths::correct_printed_paths;
 
@@ -25,14 +28,14 @@ pub fn lines_for_report(case: &TestCase) -> String {
 /// Returns warnings about futures that the code of `lab` never awaits, because this mistake may pass
 /// many checks. The compiler has no separate lint for futures, so this function looks for the note
 /// that `unused_must_use` adds. A test of `xtask` checks the text of that note.
-pub fn forgotten_awaits(lab: &Lab) -> String {
-    let all = env::var(COMPILER_WARNINGS_VARIABLE).unwrap_or_default();
+pub fn forgotten_awaits(lab: &Lab) -> Vec<Row> {
+    let mut all = env::var(COMPILER_WARNINGS_VARIABLE).unwrap_or_default();
+    correct_printed_paths(&mut all);
     let warnings = of_crate(&all, lab.solution).filter(|line| line.contains("`.await`"));
     let places = warnings.filter_map(|line| Some(line.split_once(": ")?.0));
-    let describe = |place| format!("warning: {place} does nothing, because it lacks an `.await`\n");
-    let mut text: String = places.take(SHOWN_WARNINGS_MAX).map(describe).collect();
-    correct_printed_paths(&mut text);
-    text
+    let describe =
+        |place| Label::Warning.row(format!("{place} does nothing, because it lacks an `.await`"));
+    places.take(SHOWN_WARNINGS_MAX).map(describe).collect()
 }
 
 fn format_lines(all: &str, case: &TestCase) -> String {

@@ -11,7 +11,8 @@ pub use xtask::{
     DRIVER_FOR_UNIT_TESTS_VARIABLE,
     files::{is_hidden_or_editor_file, list_source_entries},
     guided::{
-        Unwritten, describe_functions, first_unwritten, location_of, unit_tests_of_milestones,
+        Unwritten, describe_functions, first_unwritten, location_of, task_screen,
+        unit_tests_of_milestones,
     },
     workspace::{WorkspaceKind, is_guided},
 };

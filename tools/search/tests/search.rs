@@ -296,7 +296,7 @@ fn a_plain_run_shrinks_an_unexplained_failure() {
     let report = run_lab_expecting_code(&LabRunner::new(), 1, &arguments);
     assert_contains_all(
         &report,
-        &["next: make shrink ", "only these of its random faults:\n", "\n  reply to add "],
+        &["try:    make shrink ", "only these of its random faults:\n", "\n  reply to add "],
     );
 }
 
@@ -340,10 +340,9 @@ fn repeated_runs_report_the_shrunk_schedule_of_the_first_failure() {
 #[test]
 fn view_shows_the_shrunk_run_by_default() {
     let lab = LabRunner::new();
-    let trace = path_after_label(
-        &run_lab_expecting_code(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]),
-        "events: ",
-    );
+    let screen = run_lab_expecting_code(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]);
+    let report = fs::read_to_string(test_support::report_file(&screen)).expect("it is written");
+    let trace = path_after_label(&report, "events: ");
     let page = |arguments: &[&str]| {
         let printed = run_lab_expecting_code(&lab, 0, &[&["view", &trace], arguments].concat());
         let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");

@@ -1,5 +1,7 @@
 //! Defines and parses the command line of `lab watch`.
 
+use std::ffi::OsString;
+
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use run_protocol::Clock;
 use runner::usage;
@@ -36,6 +38,9 @@ pub(crate) struct WatchArgs {
     /// Whether to run in virtual or in real time
     #[arg(long, value_parser = usage::clock_parser(), default_value = "virtual", env = "LAB_CLOCK", hide_env = true)]
     pub(crate) clock: Clock,
+    /// Run this command line of the build driver instead of tests (used by `make watch`)
+    #[arg(long, hide = true, num_args = 1.., allow_hyphen_values = true)]
+    pub(crate) next: Vec<OsString>,
 }
 
 /// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).

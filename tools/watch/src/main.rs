@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `cli` | parses the command line |
 //! | `files` (in the library) | detects that a source file was saved |
+//! | `next` | runs `make next` instead of tests, for `make watch` |
 //! | `programs` | calls `lab` to list, run and explain tests |
 //! | `keyboard` | reads the Enter key, which asks for a hint |
 //! | `round` | chooses the order and the seeds of the runs |
@@ -13,6 +14,7 @@
 
 mod cli;
 mod keyboard;
+mod next;
 mod programs;
 mod round;
 
@@ -56,6 +58,12 @@ fn watch(args: cli::WatchArgs) -> io::Result<u8> {
 async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u8> {
     let mut signals = TerminationSignals::new()?;
     let mut saved = SourceWatcher::start_watching(&root)?;
+    if !args.next.is_empty() {
+        return tokio::select! {
+            code = signals.next() => Ok(code),
+            code = next::check_after_each_save(&root, &args.next, &mut saved) => code,
+        };
+    }
     let programs = build::programs_needed_by_suites(
         args.patterns.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)),
     );

@@ -8,8 +8,8 @@ use std::{
 
 use run_protocol::{Section, course};
 use runner::{
-    build::BuiltPrograms, compiler_warnings::COMPILER_WARNINGS_VARIABLE, exit::FAILED, suites,
-    words::SINGLE_RUN_WARNING_HEADING, workspace::WorkspaceKind,
+    build::BuiltPrograms, compiler_warnings::COMPILER_WARNINGS_VARIABLE, exit::FAILED,
+    screen::stdout_has_colour, suites, words::SINGLE_RUN_WARNING_HEADING, workspace::WorkspaceKind,
 };
 use serde_json::Value;
 use tokio::process::Command;
@@ -117,6 +117,7 @@ pub(super) async fn run(
 ) -> io::Result<Output> {
     let mut command = lab_command_with_suites(&built.folder)?;
     command.env(COMPILER_WARNINGS_VARIABLE, &built.compiler_warnings);
+    command.envs(stdout_has_colour().then_some(("CLICOLOR_FORCE", "1")));
     command.args([
         "test",
         "--runs=1",

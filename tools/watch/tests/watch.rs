@@ -227,6 +227,49 @@ fn pressing_enter_shows_the_next_hint_level() {
     assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
+/// A mock build driver. It stops at a check if the source file contains `red`, and runs until it is
+/// asked to end if it contains `slow`.
+const MOCK_DRIVER_SCRIPT: &str = r#"#!/bin/sh
+state=$(cat raft/src/rules.rs)
+mkdir -p .progress/next && : >.progress/next/latest-check
+trap 'echo stopped; exit 143' TERM
+echo "$* is $state"
+case $state in
+red) printf 'TestGOB\nTestGOB\n1\n7\n' >.progress/next/latest-check; exit 1 ;;
+slow) sleep 100 & wait ;;
+esac
+"#;
+
+#[test]
+fn make_watch_checks_again_after_each_save_and_gives_the_hints_of_the_failed_check() {
+    let mut watched = WatchProcess::start_with_setup("--next", "red", |root, command| {
+        test_support::write_script(root.join("driver"), MOCK_DRIVER_SCRIPT);
+        command
+            .arg(root.join("driver"))
+            .args(["next", "LAB=2", "--", "--all"])
+            .stdin(Stdio::piped());
+    });
+    let mut keyboard = watched.child.stdin.take().expect("it is a pipe");
+    let mut enter = || keyboard.write_all(b"\n").expect("it is read");
+    assert!(watched.wait_until_idle(1).starts_with("next LAB=2 -- --all is red\n"));
+    for answer in ["1. what it checks", "2. what is usually", "3. where to read", "no further hint"]
+    {
+        enter();
+        watched.wait_for(answer);
+    }
+    watched.save("raft/src/rules.rs", "slow");
+    watched.wait_for("is slow");
+    watched.save("raft/src/rules.rs", "green");
+    assert!(watched.wait_until_idle(2).contains("stopped\nnext LAB=2 -- --all is green\n"));
+    enter();
+    watched.wait_for_count("is green", 2);
+    watched.save("raft/src/rules.rs", "slow");
+    watched.wait_for_count("is slow", 2);
+    let processes = test_support::descendants(watched.child.id());
+    assert_eq!(watched.interrupt_and_wait(), Some(130));
+    test_support::wait_until_all_exit(&processes);
+}
+
 /// After all tests of a part have passed, `lab explore` runs. In this test it finds the bug in a
 /// fixture.
 #[test]

@@ -1,5 +1,5 @@
-//! Tells a learner in a guided handout which functions a milestone needs, which of them are still
-//! unwritten, and which unit tests check them.
+//! Describes a milestone's task. In a guided handout, that includes which functions it needs, which
+//! of them are still unwritten, and which unit tests check them.
 
 use std::{
     iter,
@@ -7,21 +7,21 @@ use std::{
 };
 
 use course::{Lab, Step};
-use milestones::{Function, Guide, Milestone, UnitTest, list_by_file};
+use milestones::{Function, Guide, Milestone, UnitTest, list_by_file, milestones_of};
 
 use crate::{
     files::list_files_to_copy,
     original_files::read_text,
-    text::{TERMINAL_COLUMNS, wrap},
+    screen::{Kind, Label, Row, Screen},
     workspace::{first_step_to_write, is_guided},
 };
 
-/// Returns the lines that name the functions of a milestone. There are none unless `root` is a
-/// guided handout whose lab still has these functions.
-pub fn describe_functions(root: &Path, step: &Step, milestone: &Milestone) -> String {
+/// Returns the rows that name the functions of a milestone. There are none unless `root` is a guided
+/// handout whose lab still has these functions.
+pub fn describe_functions(root: &Path, step: &Step, milestone: &Milestone) -> Vec<Row> {
     let lab = step.lab();
     let Some(guide) = Guide::of(step, milestone).filter(|_| is_guided(root)) else {
-        return String::new();
+        return Vec::new();
     };
     let first = first_step_to_write(root, lab);
     let own_steps: Vec<_> = lab.steps().skip_while(|step| Some(*step) != first).collect();
@@ -31,17 +31,29 @@ pub fn describe_functions(root: &Path, step: &Step, milestone: &Milestone) -> St
     };
     if own_steps.iter().all(|own| *own != step) || !guide.writes.iter().chain(&revises).all(exists)
     {
-        return String::new();
+        return Vec::new();
     }
-    let lists = [
-        ("write:  ", list_by_file(guide.writes, "")),
-        ("review: ", list_by_file(&revises, "")),
-        ("given:  ", guide.given.join(", ")),
+    let mut rows = vec![
+        Label::Write.row(list_by_file(guide.writes, "")),
+        Label::Review.row(list_by_file(&revises, "")),
+        Label::Given.row(guide.given.join(", ")),
     ];
-    let lists = lists.iter().filter(|(_, list)| !list.is_empty());
-    lists
-        .map(|(label, list)| wrap(list, label, &" ".repeat(label.len()), TERMINAL_COLUMNS))
-        .collect()
+    rows.retain(|row| !row.text.is_empty());
+    rows
+}
+
+/// Returns the screen of the task with this index in `step`, without anything that a test has shown.
+pub fn task_screen(root: &Path, step: &Step, index: usize) -> Screen {
+    let milestone = &milestones_of(step)[index];
+    let mut statement = vec![Label::Task.row(milestone.task)];
+    statement.extend(describe_functions(root, step, milestone));
+    Screen {
+        kind: Kind::Task,
+        title: format!("{}.{} {}", step.name, index + 1, milestone.title),
+        statement,
+        footer: vec![Label::Read.row(format!("{}#{}", step.page, milestone.section))],
+        ..Screen::default()
+    }
 }
 
 /// A function that the learner has yet to write.
@@ -114,7 +126,8 @@ fn line_of_stub(function: &Function, source: &str) -> Option<usize> {
     let is_code = |it: &&str| !it.trim().starts_with("//") && !it.ends_with("this line first.");
     let code: String = lines.into_iter().filter(is_code).flat_map(str::split_whitespace).collect();
     let body: String = iter::once("{").chain(placeholder.split_whitespace()).collect();
-    code.ends_with(&body).then_some(first)
+    // No function of a lab always returns `true`, so that is a placeholder in any handout.
+    (code.ends_with(&body) || code.ends_with("{true")).then_some(first)
 }
 
 #[cfg(test)]
@@ -133,6 +146,7 @@ mod tests {
         let borrow = "// Lab 2A.\nlet _ = &to; // Delete this line first.\n";
         assert_eq!(line(todo.until_then("true"), &format!("{borrow}true")), Some(2));
         assert_eq!(line(todo.until_then(""), borrow), Some(2));
+        assert_eq!(line(todo.until_then("to > 0"), &format!("{borrow}true")), Some(2));
         assert_eq!(line(todo.until_then("true"), &format!("{borrow}vote(); true")), None);
         assert_eq!(line(todo.until_then(""), "if to > 0 {}"), None);
     }

@@ -49,6 +49,7 @@ fn run(request: &MakeInvocation) -> Result {
         "wc" => word_count::run(request),
         "reuse" => reuse::run(request),
         "next" => progress::check_milestones(request),
+        "watch" => progress::watch_milestones(request),
         "progress" => progress::show(),
         "update" => teaching::update_handout(request),
         "hand-in" => teaching::hand_in(request),

@@ -152,6 +152,13 @@ const STUDENT_TARGETS: &[Target] = &[
             ("ARGS=--milestone=ANCHOR", "check only the rules of one milestone, as in 2B/catch-up"),
             ("ARGS=--all", "try the rules of every milestone, and list the results"),
         ]),
+    Target::new("watch", "Do what `make next` does whenever you save a file")
+        .with_variables(&[
+            ("LAB=3", "stay at this lab"),
+            ("SEED=4711", "always check with this seed"),
+            ("JOBS=1", "how many test runs execute in parallel"),
+            ("ARGS=--skip=RULE", "more options, as for `make next`"),
+        ]),
     Target::new("progress", "Show which parts and milestones pass, without running anything"),
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
         .with_variables(TEST_TARGET_VARIABLES),

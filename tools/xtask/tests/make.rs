@@ -858,10 +858,14 @@ fn the_first_task_needs_no_build_until_the_lab_is_changed() {
     let pack = "mkdir tools/grading && tar czf tools/grading/given.tar.gz raft";
     workspace.run_shell_command(0, &format!("{pack} && rm target/debug/raft-suite"));
     workspace.write("src/bin/raft-suite.rs", "this does not compile");
-    workspace.assert_exit_code_and_output(2, "make next LAB=2", "Milestone 1 is next.");
+    workspace.assert_exit_code_and_output(
+        2,
+        "make next LAB=2",
+        "2A.1 A server asks for votes\ntask: ",
+    );
     workspace.add_raft_crate("raft", "begun");
     let text = workspace.run_shell_command(2, "make next LAB=2");
-    assert!(!text.contains("Milestone 1"), "{text}");
+    assert!(!text.contains("task: "), "{text}");
 }
 
 #[test]

@@ -27,6 +27,9 @@ pub struct TaskLocation {
     pub owners: Vec<String>,
     /// The file and the line, if they belong to a lab's solution rather than to a test.
     pub solution_line: Option<(String, u32)>,
+    /// Whether the tasks are inside a call that the test has made, for example of a clerk.
+    #[serde(default)]
+    pub is_in_call: bool,
     /// The description for people. If the tasks wait, it is also one of
     /// [`Failure::places`](crate::Failure::places).
     pub sentence: String,

@@ -100,7 +100,6 @@ fn describe_callers(file: &str, line: u32) -> Vec<String> {
     if let Some(sent_at) = tasks::sent_at() {
         all.extend(callers("the request was sent at", &sent_at).into_iter().take(1));
     }
-    all.extend(places::backtrace_hint());
     all
 }
 

@@ -164,14 +164,6 @@ pub(crate) fn full_backtrace_if_requested() -> Option<Backtrace> {
         .map(|_| Backtrace::force_capture())
 }
 
-/// Returns a hint for the report if `RUST_BACKTRACE` requests a backtrace but only the frames of
-/// labs and tests are shown.
-pub(crate) fn backtrace_hint() -> Option<String> {
-    let is_asked =
-        std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0" && value != "full");
-    is_asked.then(|| "to see the whole stack, set RUST_BACKTRACE=full".to_owned())
-}
-
 /// Parses a backtrace as the standard library prints it, with a function's name on one line and its
 /// location on the next. Frames outside the workspace are omitted.
 fn parse_backtrace(stack: &str, working_folder: &Path) -> Vec<SourceLine> {

@@ -136,7 +136,7 @@ fn describe_cancelled_tasks(sim: &Sim, lab_folder: &str) -> Vec<TaskLocation> {
             ),
         };
         let (state, solution_line) = (TaskState::Cancelled, Some((file, line)));
-        TaskLocation { state, owners: Vec::new(), solution_line, sentence }
+        TaskLocation { state, owners: Vec::new(), solution_line, is_in_call: false, sentence }
     };
     all.into_iter().map(describe).collect()
 }
@@ -162,6 +162,7 @@ fn describe_wait_locations(waiting: &[Waiting], lab_folder: &str) -> Vec<TaskLoc
         sentence: format_sentence(&wait, &waiters),
         state: wait.state,
         owners: waiters.into_keys().flatten().collect(),
+        is_in_call: wait.solution_line.is_some() && !wait.is_solution_task,
         solution_line: wait.solution_line,
     };
     groups.into_iter().map(describe).collect()

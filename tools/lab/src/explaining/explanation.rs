@@ -3,7 +3,10 @@
 use std::io::{self, IsTerminal};
 
 use run_protocol::shell::variables_for_make_command;
-use runner::output::{TERMINAL_COLUMNS, wrap};
+use runner::{
+    output::{TERMINAL_COLUMNS, wrap},
+    screen::Screen,
+};
 
 /// The rows that are visible above the shell's prompt, without the row in which `make` reports the
 /// exit status.
@@ -32,14 +35,16 @@ fn rows_of_line(line: &str) -> usize {
     rows
 }
 
-/// Returns how many rows are left for an explanation if these texts must be visible with it.
+/// Returns how many rows are left for the evidence of a screen, if `others` must be visible with it.
 ///
 /// The variables that replace crates do not count if they are longer than a row. Every command
 /// repeats them, so they would otherwise leave no room for the explanation itself.
-pub(crate) fn rows_left(texts: &[&str]) -> usize {
+pub(crate) fn rows_left(screen: &Screen, others: &str) -> usize {
     let variables = variables_for_make_command();
     let ignored = if rows_of(&variables) > 1 { &*variables } else { "" };
-    SCREEN_ROWS.saturating_sub(texts.iter().map(|text| rows_of(&text.replace(ignored, ""))).sum())
+    // One line of evidence keeps the blank line above the footer.
+    let frame = Screen { overview: String::new(), evidence: "\n".into(), ..screen.clone() };
+    (SCREEN_ROWS + 1).saturating_sub(rows_of(&(frame.draw(false) + others).replace(ignored, "")))
 }
 
 /// Returns a line of prose with its line break. On a terminal, which would break a long line inside
@@ -67,7 +72,7 @@ pub(crate) enum Part {
     Stack,
     /// The tasks that wait for a lock, if one of them belongs to a stuck server.
     LockedTasks,
-    /// The kind of failure, unless it is a failed check.
+    /// That a function is not written yet, or that the code is not at fault.
     Kind,
     /// The step of the test that was in progress.
     Step,
@@ -83,8 +88,8 @@ pub(crate) enum Part {
     Summary,
     /// The events on which the diagnosis rests.
     Evidence,
-    /// The cause, or the statement that it is not known.
-    Cause,
+    /// A heading, and the last messages. Each counts as one line, even if it has several.
+    Messages,
     /// The lines at which blocked tasks, and the other tasks of the servers involved, wait.
     InvolvedTasks,
     /// The lines of other tasks.
@@ -98,13 +103,12 @@ pub(crate) enum Part {
 const ALL: usize = usize::MAX;
 
 /// The order in which the parts get room. Each step lets a part grow to this many lines.
-const PRIORITIES: [(Part, usize); 32] = [
+const PRIORITIES: &[(Part, usize)] = &[
     (Part::Stack, 1),
     (Part::LockedTasks, 1),
     (Part::Message, 2),
     (Part::Stack, 3),
     (Part::LockedTasks, 2),
-    (Part::Cause, ALL),
     (Part::InvolvedTasks, 1),
     (Part::LockedTasks, 4),
     (Part::Notes, 1),
@@ -117,17 +121,22 @@ const PRIORITIES: [(Part, usize); 32] = [
     (Part::Evidence, 5),
     (Part::Places, 3),
     (Part::OtherTasks, 1),
+    (Part::Servers, 1),
+    (Part::Messages, 4),
     (Part::InvolvedTasks, 4),
     (Part::Evidence, ALL),
+    (Part::Message, ALL),
+    (Part::Messages, 5),
     (Part::Servers, 5),
     (Part::Prints, ALL),
     (Part::OtherTasks, 4),
-    (Part::Message, ALL),
     (Part::Step, 1),
     (Part::Stack, ALL),
     (Part::Places, ALL),
     (Part::LockedTasks, ALL),
     (Part::InvolvedTasks, ALL),
+    (Part::Messages, ALL),
+    (Part::LastEvents, 5),
     (Part::Servers, ALL),
     (Part::OtherTasks, ALL),
     (Part::LastEvents, ALL),
@@ -150,12 +159,19 @@ impl Explanation {
         &mut self.0[part as usize]
     }
 
+    /// Removes the lines of all other parts.
+    pub(crate) fn keep_only(&mut self, parts: &[Part]) {
+        for (index, lines) in self.0.iter_mut().enumerate() {
+            lines.retain(|_| parts.iter().any(|part| *part as usize == index));
+        }
+    }
+
     /// Returns the most important lines that fit into `room` rows. The first line of the message is
     /// returned even if it does not fit.
     pub(crate) fn fit(&self, room: usize) -> String {
         let mut counts = [0; PART_COUNT];
         counts[Part::Message as usize] = self.0[Part::Message as usize].len().min(1);
-        for (part, most) in PRIORITIES {
+        for &(part, most) in PRIORITIES {
             let index = part as usize;
             while counts[index] < most.min(self.0[index].len()) {
                 let mut more = counts;
@@ -174,7 +190,7 @@ impl Explanation {
         let mut text = String::new();
         for (index, (lines, count)) in self.0.iter().zip(counts).enumerate() {
             let is = |part: Part| part as usize == index;
-            let has_heading = is(Part::Prints) || is(Part::LastEvents);
+            let has_heading = is(Part::Messages) || is(Part::Prints) || is(Part::LastEvents);
             if has_heading && count == 1 {
                 continue;
             }
@@ -183,10 +199,7 @@ impl Explanation {
             let from_end =
                 if has_heading || is(Part::Evidence) { count.saturating_sub(1) } else { 0 };
             for line in lines[..count - from_end].iter().chain(&lines[lines.len() - from_end..]) {
-                text += &printed_line(line);
-            }
-            if is(Part::Cause) && (1..lines.len()).contains(&count) {
-                text.insert_str(text.len() - 1, " …");
+                text.extend(line.split('\n').map(printed_line));
             }
         }
         text
@@ -208,22 +221,21 @@ mod tests {
     }
 
     #[test]
-    fn a_long_explanation_keeps_its_cause_its_tasks_and_both_ends_of_its_evidence() {
+    fn a_long_explanation_keeps_its_tasks_and_both_ends_of_its_evidence() {
         let mut explanation = Explanation::default();
         for (part, name, count) in [
             (Part::Message, "message", 7),
             (Part::Servers, "server", 12),
             (Part::Evidence, "event", 11),
-            (Part::Cause, "cause", 2),
             (Part::InvolvedTasks, "task", 6),
         ] {
             (1..=count).for_each(|number| explanation.add(part, &format!("{name}{number}")));
         }
         assert_eq!(
-            explanation.fit(12).replace('\n', " "),
-            "message1 message2 message3 message4 event1 event9 event10 event11 cause1 cause2 task1 task2 "
+            explanation.fit(10).replace('\n', " "),
+            "message1 message2 message3 message4 event1 event9 event10 event11 task1 task2 "
         );
-        assert_eq!([0, 20, 99].map(|room| explanation.fit(room).lines().count()), [1, 20, 38]);
+        assert_eq!([0, 20, 99].map(|room| explanation.fit(room).lines().count()), [1, 20, 36]);
     }
 
     #[test]

@@ -3,6 +3,8 @@
 
 use std::{
     fs,
+    io::Write,
+    mem,
     path::{Path, PathBuf},
 };
 
@@ -16,17 +18,19 @@ use runner::{
     },
     output::{TERMINAL_COLUMNS, indented, wrap},
     replace::check_may_overwrite,
-    words::repetition_label,
+    screen::{Label, Row, Screen, stdout_has_colour},
 };
 use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
 
 use crate::{
     explaining::{
-        explanation::{Explanation, Part, rows_left, rows_of},
+        exchanges,
+        explanation::{Explanation, Part, rows_left},
         last_events,
         source_functions::is_given_code,
         task_lines,
     },
+    next::BrokenRule,
     running::{
         plan::{Job, runs_programs},
         replay,
@@ -43,6 +47,9 @@ const MESSAGE_LINE_CHARS_MAX: usize = 600;
 const BRIEF_LINE_CHARS_MAX: usize = 232;
 /// How many characters of two long values are shown before and after their first difference.
 const CHARS_AROUND_DIFFERENCE: (usize, usize) = (30, 50);
+
+/// The number of requests, each with its reply, that a screen may show.
+const SHOWN_EXCHANGES_MAX: usize = 6;
 
 /// A run that takes more seconds than this cannot be repeated often enough for a brief shrink.
 const BRIEF_SHRINK_RUN_SECONDS_MAX: f64 = 0.5;
@@ -91,23 +98,13 @@ impl Findings {
 pub(crate) struct Report {
     /// The `--- FAIL` line, after the `apply error` line if there is one.
     pub(crate) heading: String,
-    explanation: Explanation,
-    /// The trace whose last events fill any room that is left, because nothing else is known.
-    undiagnosed_trace: Option<Trace>,
+    /// The run's screen, without a title and without its evidence.
+    pub(crate) screen: Screen,
+    pub(crate) explanation: Explanation,
     /// The file with the full report.
     pub(crate) file: Option<PathBuf>,
-    /// The line that names the trace's file.
-    trace_line: String,
-    /// The command that shows the whole timeline, if the run has one.
-    pub(crate) timeline_command: Option<String>,
-    /// The line with the command that replays the run.
-    replay: String,
-    /// The line with the most useful other command, if there is one.
-    next: Option<String>,
-    /// Whether that command would find more than the replay, as `make why` and `make shrink` do.
-    needs_next: bool,
-    /// The one command that helps most, unless the report shows the cause or the faulty line.
-    pub(crate) tool: Option<String>,
+    /// The command that draws the run, if it has a trace.
+    pub(crate) draw_command: Option<String>,
     /// Whether nothing explains the failure, and the run is short enough to be shrunk at once.
     pub(crate) is_worth_shrinking: bool,
 }
@@ -128,13 +125,9 @@ impl Report {
         let Findings { trace, diagnosis, note } = findings;
         let mut notes =
             outcome.notes.iter().map(|note| indented(note, 4)).collect::<String>() + &note;
-        let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
-        let mut report = Report {
-            heading: heading_and_short_message(job, outcome).0,
-            trace_line: events.unwrap_or_default(),
-            replay: format!("    {}\n", replay_line(job, outcome)),
-            ..Report::default()
-        };
+        let heading = heading_and_short_message(job, outcome).0;
+        let mut report = Report { heading, ..Report::default() };
+        report.screen.footer.push(replay_row(job, outcome));
         let Some(failure) = &outcome.record.failure else {
             report.explanation.add(Part::Notes, &notes);
             return report;
@@ -146,82 +139,112 @@ impl Report {
         let cause = diagnosis.as_ref().and_then(|found| found.cause.as_deref());
         let cause = cause.or(failure.stated_cause());
         let has_cause = cause.is_some() || outcome.record.broken_rule.is_some();
-        let mut explanation = explain_failure(&outcome.record, failure, diagnosis.as_ref());
-        explanation.add(Part::Notes, &notes);
-        // A diagnosis sees only messages, so a task that waits for a lock is better evidence.
-        let has_lock = task_lines::is_stuck_on_lock(&outcome.record, diagnosis.as_ref());
-        let is_guess = has_lock && diagnosis.as_ref().is_some_and(Diagnosis::assumes_no_lock);
-        let cause = cause.or(diagnosis.as_ref().map(|_| Diagnosis::UNKNOWN_CAUSE_TEXT));
-        let diagnosed =
-            add_diagnosis(&mut explanation, diagnosis.as_ref(), cause.filter(|_| !is_guess));
-        let timeline = trace.as_ref().filter(|trace| trace.has_processes());
-        let last_events = timeline.map(last_events::end_of_timeline_for_screen);
-        explanation.add(Part::LastEvents, last_events.as_deref().unwrap_or_default());
+        report.explanation = explain_failure(&outcome.record, failure, diagnosis.as_ref());
+        report.explanation.add(Part::Notes, &notes);
+        let simulated = trace.as_ref().filter(|trace| !trace.has_processes());
+        let messages = simulated.map(exchanges::before_failure).unwrap_or_default();
+        add_evidence(&mut report.explanation, trace.as_ref(), diagnosis.as_ref(), &messages);
         let symptom = trace.as_ref().and_then(TracedFailure::find).map(|found| found.symptom);
-        let needs_others = !has_cause && task_lines::may_come_from_waiting(failure, symptom);
-        task_lines::add_tasks(&mut explanation, &outcome.record, diagnosis.as_ref(), needs_others);
+        let rule = BrokenRule::of(&job.case, outcome);
+        // A wrong action is explained by what led to it, and not by the state that it has left.
+        let is_wrong_action =
+            rule.as_ref().is_some_and(BrokenRule::is_for_safety) && !messages.is_empty();
+        report.explanation.lines_mut(Part::Servers).retain(|_| !is_wrong_action);
+        let needs_others =
+            !has_cause && !is_wrong_action && task_lines::may_come_from_waiting(failure, symptom);
+        let record = &outcome.record;
+        task_lines::add_tasks(&mut report.explanation, record, diagnosis.as_ref(), needs_others);
+        // A diagnosis sees only messages, so a task that waits for a lock is better evidence.
+        let has_lock = task_lines::is_stuck_on_lock(record, diagnosis.as_ref());
+        let is_guess = has_lock && diagnosis.as_ref().is_some_and(Diagnosis::assumes_no_lock);
+        let cause = cause.filter(|_| !is_guess);
+        report.screen.remarks.extend(cause.map(|cause| Label::Cause.row(cause)));
+        let verdict = rule.as_ref().map(BrokenRule::row).or_else(|| sudden_failure(job, failure));
+        report.screen.statement.extend(verdict);
 
         let needs_shrinking = !has_cause
             && trace.as_ref().is_some_and(|trace| may_depend_on_lost_messages(job, outcome, trace));
+        report.is_worth_shrinking =
+            needs_shrinking && record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX;
         let readable = outcome.trace.as_deref().filter(|_| trace.is_some());
+        report.draw_command = readable.map(view_command);
         let why = trace.as_ref().zip(readable);
         let why = why
             .and_then(|(trace, file)| last_events::why_command_if_no_leader(trace, file, &whole));
-        report.needs_next = why.is_some() && !has_cause || needs_shrinking;
-        let mut commands =
-            suggested_commands(job, outcome, failure, readable, why, diagnosis.as_ref());
-        commands.sort_by_key(|(name, _)| !(*name == "why" || needs_shrinking && *name == "shrink"));
-        let is_evident = has_cause || has_lock || has_stack(failure) || runs_programs(&job.case);
-        let best = commands.first().filter(|(name, _)| report.needs_next || *name == "history");
-        let tool = best.map(|(_, line)| line.clone()).or_else(|| readable.map(logs_command));
-        report.tool = tool.filter(|_| !is_evident);
+        let commands = suggested_commands(job, outcome, failure, readable, why, diagnosis.as_ref());
         if !is_handout_todo_panic(failure) {
-            let details = trace.as_ref().map_or_else(String::new, last_events::full_report_details);
-            let tasks = task_lines::tasks_missing_from_places(&outcome.record, failure);
-            let mut full = [whole, tasks, notes, diagnosed, details].concat()
-                + &report.trace_line
-                + &report.replay;
+            let mut full = whole + &task_lines::tasks_missing_from_places(record, failure) + &notes;
+            full.extend(rule.as_ref().map(BrokenRule::details));
+            full += &diagnosis_with_cause(diagnosis.as_ref(), cause);
+            full.extend(messages.iter().map(|lines| format!("{lines}\n")));
+            full.extend(trace.as_ref().map(last_events::full_report_details));
+            full.extend(outcome.trace.iter().map(|it| format!("    events: {}\n", it.display())));
+            full += &indented(&replay_row(job, outcome).to_string(), 4);
             full.extend(commands.iter().map(|(name, line)| format!("    {name}: {line}\n")));
-            report.file = save_full_report(job, &full);
+            let name = trace::file_name(job.case.part, job.case.name, job.seed, "");
+            report.file = save_report(&name, &full);
         }
-        let advice = readable.and_then(|file| time_line_advice(job, file));
-        Report {
-            trace_line: advice.unwrap_or(report.trace_line),
-            explanation,
-            timeline_command: timeline_command(job, outcome).filter(|_| last_events.is_some()),
-            undiagnosed_trace: trace.filter(|_| {
-                cause.is_none() && last_events.is_none() && failure.kind != FailureKind::Panic
-            }),
-            next: commands.first().map(|(_, line)| format!("    next: {line}\n")),
-            is_worth_shrinking: needs_shrinking
-                && outcome.record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX,
-            ..report
-        }
+        let tools: &[&str] = if runs_programs(&job.case) {
+            &["look"]
+        } else if has_cause || has_lock {
+            &[]
+        } else {
+            &["why", if needs_shrinking { "shrink" } else { "history" }]
+        };
+        report.complete_footer(job, rule.as_ref(), &commands, tools);
+        report
+    }
+
+    /// Adds the rows that follow the replay command, the most useful first. `tools` names those of
+    /// the `commands` that would find more than the screen shows.
+    fn complete_footer(
+        &mut self,
+        job: &Job,
+        rule: Option<&BrokenRule>,
+        commands: &[(&str, String)],
+        tools: &[&str],
+    ) {
+        let first = |label: Label, names: &[&str]| {
+            let named = |name: &&str| commands.iter().find(|(other, _)| other == name);
+            names.iter().find_map(named).map(|(_, line)| label.row(line))
+        };
+        let tool = first(Label::Try, tools);
+        let other_tool = first(Label::Try, &["debug", "look"]).filter(|_| tool.is_none());
+        // The course's tester of this edition draws a failed run.
+        let is_drawn = edition_of(job.case.part).properties().draws_failed_runs;
+        let rows = [
+            self.file.as_deref().map(|file| more_row(file, "all evidence and tools")),
+            rule.map(|rule| Label::Read.row(rule.section())),
+            tool,
+            first(Label::Hint, &["hint"]),
+            first(Label::Draw, &["diagram"]).filter(|_| is_drawn),
+            other_tool,
+        ];
+        self.screen.footer.extend(rows.into_iter().flatten());
     }
 
     /// Returns the whole report for the terminal, beginning with [`Report::heading`].
-    pub(crate) fn screen(&self) -> String {
-        self.heading.clone() + &self.screen_without_heading("")
+    pub(crate) fn with_heading(self) -> String {
+        self.heading.clone() + &self.below_heading("")
     }
 
     /// Returns the rest of that report, so short that it stays visible if `following` is printed
-    /// after it.
-    pub(crate) fn screen_without_heading(&self, following: &str) -> String {
-        let next = self.next.as_deref().unwrap_or_default();
-        let ending = self.file_line() + &self.trace_line + &self.replay + next;
-        self.explanation(rows_left(&[&self.heading, &ending, following])) + &ending
+    /// after it. Scripts expect the message right below the course's line, so the row that names
+    /// the rule comes after the evidence.
+    pub(crate) fn below_heading(mut self, following: &str) -> String {
+        self.screen.remarks.splice(..0, mem::take(&mut self.screen.statement));
+        self.draw(&(self.heading.clone() + following))
     }
 
-    /// Returns the report that ends a command with several tests, before its `totals`. It repeats
-    /// none of the course's lines, because scripts count those. `faults` is the result of a brief
-    /// shrink.
-    pub(crate) fn last_screen(mut self, title: &str, faults: &str, totals: &str) -> String {
+    /// Draws the screen with as much evidence as leaves it and the lines in `others` visible.
+    pub(crate) fn draw(&self, others: &str) -> String {
+        let evidence = self.explanation.fit(rows_left(&self.screen, others));
+        Screen { evidence, ..self.screen.clone() }.draw(stdout_has_colour())
+    }
+
+    /// Removes the lines of the course's script for Lab 1, which scripts count.
+    pub(crate) fn omit_lines_of_course(&mut self) {
         self.explanation.lines_mut(Part::Message).retain(|line| !is_lab_1_verdict_line(line));
-        let command = self.next.as_ref().filter(|_| self.needs_next).unwrap_or(&self.replay);
-        let timeline = self.timeline_command.iter().map(|line| format!("    timeline: {line}\n"));
-        let ending =
-            indented(faults, 4) + &self.file_line() + &timeline.collect::<String>() + command;
-        format!("{title}{}{ending}", self.explanation.fit(rows_left(&[title, &ending, totals])))
     }
 
     /// Removes the locations in the tests' sources, which the full report still has.
@@ -232,31 +255,47 @@ impl Report {
         {
             *first = format!("    {message}");
         }
+        self.explanation.lines_mut(Part::Step).clear();
+        let is_in_test = |line: &str| location_in(line).is_some_and(|it| is_file_of_test(it.0));
         for part in [Part::Stack, Part::Places] {
-            let is_in_test = |line: &str| {
-                is_caller(line) && location_in(line).is_some_and(|it| it.0.starts_with("tests/"))
-            };
-            self.explanation.lines_mut(part).retain(|line| !is_in_test(line));
+            self.explanation.lines_mut(part).retain(|line| !(is_caller(line) && is_in_test(line)));
+        }
+        for part in [Part::LockedTasks, Part::InvolvedTasks, Part::OtherTasks] {
+            let lines = self.explanation.lines_mut(part);
+            lines.retain(|line| !is_in_test(line));
+            for line in lines {
+                if let Some((_, caller)) = line.split_once(Failure::CALLER_PREFIX)
+                    && let Some((file, number)) =
+                        location_in(caller).filter(|it| is_file_of_test(it.0))
+                {
+                    *line =
+                        line.replace(&format!(", {} {file}:{number}", Failure::CALLER_PREFIX), "");
+                }
+            }
         }
     }
 
-    /// Adds a heading and the last lines that the run has printed, if `prints` is not empty.
-    pub(crate) fn add_prints(&mut self, prints: &str) {
-        self.explanation.add(Part::Prints, prints);
+    /// Appends text to the full report. The screen does not depend on it, so errors are ignored.
+    pub(crate) fn add_to_file(&self, text: &str) {
+        let opened = self.file.iter().flat_map(|file| fs::File::options().append(true).open(file));
+        opened.for_each(|mut file| drop(file.write_all(text.as_bytes())));
     }
+}
 
-    /// Returns the message, the evidence and the cause, as far as they fit into `room` rows.
-    pub(crate) fn explanation(&self, room: usize) -> String {
-        let mut text = self.explanation.fit(room);
-        if let Some(trace) = &self.undiagnosed_trace {
-            text += &last_events::screen_events(trace, room.saturating_sub(rows_of(&text)));
-        }
-        text
-    }
+/// Returns the row that says that the code has panicked, hung or died, if it has.
+fn sudden_failure(job: &Job, failure: &Failure) -> Option<Row> {
+    let event = match failure.kind {
+        FailureKind::Panic => "The code panics",
+        FailureKind::Hang | FailureKind::Deadlock => "The code hangs",
+        FailureKind::Died => "The process dies",
+        _ => return None,
+    };
+    Some(Label::Failed.row(format!("{event} in the test `{}`.", job.case.name)))
+}
 
-    fn file_line(&self) -> String {
-        self.file.iter().map(|file| format!("    full report: {}\n", file.display())).collect()
-    }
+/// Returns the row that names a report's file, and what it contains.
+pub(crate) fn more_row(file: &Path, contents: &str) -> Row {
+    Label::More.row(file.display().to_string()).with_remark(contents)
 }
 
 /// Returns the course's lines for a failed run, and the short form of its message: the first line
@@ -291,7 +330,9 @@ fn explain_failure(
     let short = Failure { message, step, ..failure.clone() };
     let mut explanation = Explanation::default();
     explanation.add(Part::Message, &format_failure_message(&short));
-    explanation.add(Part::Kind, &kind_line(&short));
+    if is_handout_todo_panic(failure) || failure.kind.is_framework_or_machine_fault() {
+        explanation.add(Part::Kind, &kind_line(failure));
+    }
     explanation.add(Part::Step, &step_line(&short));
     if is_handout_todo_panic(failure) {
         return explanation;
@@ -337,9 +378,14 @@ fn is_caller(place: &str) -> bool {
 
 /// Returns the first file and line in one of a failure's places.
 fn location_in(place: &str) -> Option<(&str, u32)> {
-    let (file, line) =
-        place.split_whitespace().find(|word| word.contains(".rs:"))?.rsplit_once(':')?;
+    let word = place.split_whitespace().find(|word| word.contains(".rs:"))?;
+    let (file, line) = word.trim_end_matches([':', ',']).rsplit_once(':')?;
     Some((file, line.parse().ok()?))
+}
+
+/// Returns whether a file belongs to the tests, and not to a solution that they run.
+fn is_file_of_test(file: &str) -> bool {
+    file.starts_with("tests/") && !file.starts_with("tests/solutions/")
 }
 
 /// Removes the message of a process's panic from its line, if the failure's message or an earlier
@@ -357,26 +403,46 @@ fn shorten_repeated_panics(lines: &mut [String], failure: &Failure) {
     }
 }
 
-/// Adds the diagnosis and the cause to the explanation, and returns their whole text.
-fn add_diagnosis(
+/// Adds what the servers did to the explanation: the story that a diagnosis tells, or else the end
+/// of a timeline of processes, or else the last messages.
+fn add_evidence(
     explanation: &mut Explanation,
-    diagnosis: Option<&Diagnosis>,
-    cause: Option<&str>,
-) -> String {
-    let mut facts = String::new();
-    if let Some(diagnosis) = diagnosis {
-        for (index, line) in
-            diagnosis.to_string().lines().take(1 + diagnosis.evidence.len()).enumerate()
-        {
-            let line = indented(line, 4);
-            explanation.add(if index == 0 { Part::Summary } else { Part::Evidence }, &line);
-            facts += &line;
+    trace: Option<&Trace>,
+    found: Option<&Diagnosis>,
+    messages: &[String],
+) {
+    match (trace, found) {
+        (_, Some(diagnosis)) => {
+            let story = diagnosis_without_cause(diagnosis);
+            let (summary, evidence) = story.split_once('\n').unwrap_or_default();
+            explanation.add(Part::Summary, summary);
+            explanation.add(Part::Evidence, evidence);
+        }
+        (Some(trace), None) if trace.has_processes() => {
+            explanation.add(Part::LastEvents, &last_events::end_of_timeline_for_screen(trace));
+        }
+        _ => {
+            let lines = explanation.lines_mut(Part::Messages);
+            lines.extend_from_slice(messages);
+            // The first line is the heading.
+            if lines.len() > 1 + SHOWN_EXCHANGES_MAX {
+                lines.drain(1..lines.len() - SHOWN_EXCHANGES_MAX);
+            }
         }
     }
-    let cause = cause.map(|cause| wrap(cause, "    cause: ", &" ".repeat(8), TERMINAL_COLUMNS));
-    let cause = cause.unwrap_or_default();
-    explanation.add(Part::Cause, &cause);
-    facts + &cause
+}
+
+fn diagnosis_without_cause(diagnosis: &Diagnosis) -> String {
+    let text = diagnosis.to_string();
+    text.lines().take(1 + diagnosis.evidence.len()).map(|line| indented(line, 4)).collect()
+}
+
+/// Returns the diagnosis and the cause, for the full report.
+fn diagnosis_with_cause(found: Option<&Diagnosis>, cause: Option<&str>) -> String {
+    let mut text = found.map(diagnosis_without_cause).unwrap_or_default();
+    let cause = cause.or(found.map(|_| Diagnosis::UNKNOWN_CAUSE_TEXT));
+    text.extend(cause.map(|cause| wrap(cause, "    cause: ", &" ".repeat(8), TERMINAL_COLUMNS)));
+    text
 }
 
 /// Returns whether an official test has lost messages at random, and has failed without a panic
@@ -393,14 +459,6 @@ fn may_depend_on_lost_messages(job: &Job, outcome: &JobOutcome, trace: &Trace) -
     matches!(job.case.kind, TestKind::Official | TestKind::Fixture)
         && outcome.record.failure.as_ref().is_some_and(is_unexplained)
         && trace.events.iter().any(is_loss)
-}
-
-/// Returns the line that tells how to draw the run, if the course's tester would have drawn it.
-fn time_line_advice(job: &Job, trace: &Path) -> Option<String> {
-    edition_of(job.case.part)
-        .properties()
-        .draws_failed_runs
-        .then(|| format!("    time line: {}\n", view_command(trace)))
 }
 
 /// Returns the command that shows the timeline of a run's processes, if it has one.
@@ -442,6 +500,8 @@ fn suggested_commands(
         )),
         _ => None,
     };
+    let stack = (failure.kind == FailureKind::Panic)
+        .then(|| format!("RUST_BACKTRACE=full {}", replay_command_for_outcome(job, outcome)));
     let play = replay::play_command(job, clock, failure);
     let save = play.as_ref().map(|line| format!("{line} ARGS='--save run.html'"));
     let commands = [
@@ -450,6 +510,7 @@ fn suggested_commands(
         first,
         second,
         third,
+        ("whole stack", stack),
         ("diagram", readable_trace.map(view_command)),
         ("shrink", replay::shrink_command(job, clock, failure)),
         ("explore", replay::explore_command(job, failure)),
@@ -461,8 +522,7 @@ fn suggested_commands(
 
 /// Writes the full report into the folder of traces, and returns its path. Returns `None` if it
 /// cannot be written. That is not an error, because the short report is still printed.
-fn save_full_report(job: &Job, text: &str) -> Option<PathBuf> {
-    let name = trace::file_name(job.case.part, job.case.name, job.seed, "");
+pub(crate) fn save_report(name: &str, text: &str) -> Option<PathBuf> {
     let file = trace::failed_runs_folder().join(name).with_extension("txt");
     check_may_overwrite(&file, "--- FAIL: ")
         .or_else(|_| check_may_overwrite(&file, "apply error: "))
@@ -537,9 +597,9 @@ pub(crate) fn one_line_report(job: &Job, outcome: &JobOutcome) -> String {
 }
 
 /// Returns the command that repeats this run, with a label that says whether it is a replay.
-pub(crate) fn replay_line(job: &Job, outcome: &JobOutcome) -> String {
-    let label = repetition_label(outcome.record.clock);
-    format!("{label}: {}", replay_command_for_outcome(job, outcome))
+pub(crate) fn replay_row(job: &Job, outcome: &JobOutcome) -> Row {
+    let label = if outcome.record.clock == Clock::Real { Label::RunAgain } else { Label::Replay };
+    label.row(replay_command_for_outcome(job, outcome))
 }
 
 /// Returns the command that replays this run.
@@ -558,6 +618,19 @@ mod tests {
         let short = shortened_message(&("Ä step. ".repeat(200) + "Get(2) returned 1."));
         assert!(short.starts_with("Ä step.") && short.ends_with("Get(2) returned 1."), "{short}");
         assert_eq!(short.chars().count(), MESSAGE_LINE_CHARS_MAX);
+    }
+
+    #[test]
+    fn a_learner_sees_waits_without_the_paths_of_our_tests() {
+        let mut report = Report::default();
+        let waits = "the test waits at tests/suites/a.rs:1\n\
+            client 0 waits at tests/solutions/b.rs:2, called from tests/suites/a.rs:3: `get()`";
+        report.explanation.add(Part::OtherTasks, waits);
+        report.omit_paths_of_tests();
+        assert_eq!(
+            report.explanation.fit(9),
+            "client 0 waits at tests/solutions/b.rs:2: `get()`\n"
+        );
     }
 
     #[test]

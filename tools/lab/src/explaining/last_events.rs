@@ -10,8 +10,6 @@ use trace::{
     invariants::suspect,
 };
 
-use crate::explaining::explanation::rows_of;
-
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER_MESSAGE: &str = "expected one leader, got none";
 
@@ -34,8 +32,7 @@ pub(crate) fn full_report_details(trace: &Trace) -> String {
     if trace.has_processes() {
         return end_of_timeline(&trace.events.iter().collect::<Vec<_>>());
     }
-    let events =
-        |server: &String| format_last_events(trace, server, EVENTS_PER_SERVER_MAX, |_| true);
+    let events = |server: &String| format_last_events(trace, server, EVENTS_PER_SERVER_MAX);
     key_history(trace).unwrap_or_default() + &trace.servers().iter().map(events).collect::<String>()
 }
 
@@ -71,18 +68,6 @@ fn end_of_timeline(events: &[&Event]) -> String {
     };
     let last = rows[rows.len().saturating_sub(ROWS_MAX)..].iter().map(format_row);
     format!("    last events:\n{}", last.collect::<String>())
-}
-
-/// Returns the last events of every server, in at most `room` rows. It leaves out connections and
-/// disconnections, because the screen already says which servers are disconnected.
-pub(crate) fn screen_events(trace: &Trace, room: usize) -> String {
-    let servers = trace.servers();
-    let most = (room / servers.len().max(1)).saturating_sub(1).min(EVENTS_PER_SERVER_MAX);
-    let is_shown = |event: &Event| event.topic() != "NET";
-    let last = |count| -> String {
-        servers.iter().map(|server| format_last_events(trace, server, count, is_shown)).collect()
-    };
-    (1..=most).rev().map(last).find(|text| rows_of(text) <= room).unwrap_or_default()
 }
 
 /// If `report` states that there is no leader, returns a `make why` command that explains why one
@@ -142,16 +127,9 @@ pub(crate) fn describe_first_violation(trace: &Trace, report: &str) -> String {
     })
 }
 
-/// Formats the last `count` events of `server` that `is_shown` accepts, not counting network
-/// messages, under a heading.
-fn format_last_events(
-    trace: &Trace,
-    server: &str,
-    count: usize,
-    is_shown: fn(&Event) -> bool,
-) -> String {
-    let of_server =
-        |event: &&Event| event.server() == server && !event.is_message_step() && is_shown(event);
+/// Formats the last `count` events of `server` under a heading, not counting network messages.
+fn format_last_events(trace: &Trace, server: &str, count: usize) -> String {
+    let of_server = |event: &&Event| event.server() == server && !event.is_message_step();
     let mut events: Vec<&Event> = trace.events.iter().rev().filter(of_server).take(count).collect();
     // Show nothing if the server has no events after time 0, because they only show its start.
     if events.first().is_none_or(|last| last.micros() == 0) {
@@ -234,7 +212,7 @@ mod tests {
             let file = tempfile::NamedTempFile::new().expect("a file can be made");
             fs::write(&file, TRACE_HEADER.to_owned() + &events.map(line).concat())
                 .expect("it can be written");
-            format_last_events(&Trace::read(file.path()).expect("a trace"), "0", 2, |_| true)
+            format_last_events(&Trace::read(file.path()).expect("a trace"), "0", 2)
         };
         assert!(after(9_100_000).contains("starts"));
         assert!(!after(10_000_000).contains("starts"));
@@ -247,7 +225,7 @@ mod tests {
 {"t":2,"topic":"CRASH","event":"start","server":"0"}
 "#;
         let text = TRACE_HEADER.to_owned() + events;
-        let screen = screen_events(&Trace::from_reader(text.as_bytes()).expect("a trace"), 20);
+        let screen = full_report_details(&Trace::from_reader(text.as_bytes()).expect("a trace"));
         assert_eq!(
             screen.lines().skip(1).map(str::trim).collect::<Vec<_>>(),
             [
@@ -256,16 +234,6 @@ mod tests {
                 "0.000002 restarts",
             ]
         );
-    }
-
-    #[test]
-    fn connections_are_only_in_the_full_report() {
-        let events = "{\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n\
-                      {\"t\":9,\"topic\":\"NET\",\"event\":\"connect\",\"server\":\"0\"}\n";
-        let text = TRACE_HEADER.to_owned() + events;
-        let trace = Trace::from_reader(text.as_bytes()).expect("a trace");
-        assert_eq!(screen_events(&trace, 20), "");
-        assert!(full_report_details(&trace).contains("NET connect"));
     }
 
     /// A report of a missing leader includes the command that explains it.

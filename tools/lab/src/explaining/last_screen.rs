@@ -6,10 +6,13 @@
 use std::{cmp::Reverse, io, time::Duration};
 
 use run_protocol::{FailureKind, course::lab_of_part};
-use runner::{failure::is_todo_panic, signals::TerminationSignals};
+use runner::{failure::is_todo_panic, output::indented, signals::TerminationSignals};
 
 use crate::{
-    explaining::failure::{Findings, Report, replay_command_for_outcome},
+    explaining::{
+        explanation::Part,
+        failure::{Findings, Report, replay_command_for_outcome},
+    },
     next::{
         self,
         requirements::{breaks_unneeded_rule, is_official, position_of_rule},
@@ -115,7 +118,7 @@ impl FailedRuns {
             chosen = self.choose(session) => chosen,
         };
         let Some((job, outcome, findings)) = chosen else { return Ok(LastScreen::default()) };
-        let report = Report::new(&job, &outcome, findings);
+        let mut report = Report::new(&job, &outcome, findings);
         let faults = if report.is_worth_shrinking {
             smallest::find_needed_faults(&job, session.plan.jobs.get(), signals).await?
         } else {
@@ -126,10 +129,11 @@ impl FailedRuns {
             other.map(|(_, line)| format!("to explain another failure, run it alone: {line}\n"));
         let is_requested = session.plan.is_requested(&job);
         let test = if is_requested { "" } else { "the extra test " };
-        let rule = next::describe_broken_rule(&job.case, &outcome);
-        let title = format!("look at this failure first: {test}{}\n{rule}", job.case.name);
+        report.screen.title = format!("look at this failure first: {test}{}", job.case.name);
+        report.omit_lines_of_course();
+        report.explanation.add(Part::Notes, &indented(&faults, 4));
         Ok(LastScreen {
-            text: other.unwrap_or_default() + &report.last_screen(&title, &faults, totals),
+            text: other.unwrap_or_default() + &report.draw(totals),
             has_found_fault: outcome.fault && is_requested,
         })
     }

@@ -72,14 +72,15 @@ pub(crate) fn add_tasks(
         others.retain(|tasks| tasks.solution_line.is_some() && tasks.state != TaskState::Crashed);
         // A task that keeps waking up, such as a timer, matters only if something is stuck.
         let is_stuck = has_stalled(failure) || !stuck.is_empty();
-        others.retain(|tasks| is_stuck || tasks.state == TaskState::Idle);
+        others.retain(|tasks| is_stuck || tasks.is_in_call || tasks.state == TaskState::Idle);
         others.truncate(UNINVOLVED_LINES_MAX);
     }
     if let Some((file, line)) = diagnosis.and_then(|found| found.last_use_of_channel.clone()) {
         explanation.add(Part::InvolvedTasks, &describe_last_use_of_channel(file, line));
     }
-    // After a diagnosis without a cause, these lines are a better lead than its evidence.
-    let of_others = if diagnosis.is_some() { Part::InvolvedTasks } else { Part::OtherTasks };
+    // After a stall, or a diagnosis without a cause, these lines are a better lead than the events.
+    let is_lead = diagnosis.is_some() || has_stalled(failure);
+    let of_others = if is_lead { Part::InvolvedTasks } else { Part::OtherTasks };
     for (part, lines) in [(Part::InvolvedTasks, involved), (of_others, others)] {
         for tasks in lines {
             let is_first = has_lock && tasks.state == TaskState::Blocked;
@@ -119,7 +120,8 @@ pub(crate) fn tasks_missing_from_places(record: &RunRecord, failure: &Failure) -
 
 /// Returns the solution's tasks that may have to do with the failure, and all other waiting tasks.
 /// The former are blocked, were cancelled, or belong to a server that is `stuck` or has a blocked
-/// task, because one of those may hold what the blocked task waits for.
+/// task, because one of those may hold what the blocked task waits for. In both lists, a call that
+/// has not returned comes before the servers' loops.
 fn partition_tasks<'a>(
     all: &'a [TaskLocation],
     stuck: &[String],
@@ -134,11 +136,18 @@ fn partition_tasks<'a>(
     involved.sort_by_key(|tasks| tasks.owners.is_empty());
     involved.extend(in_state(TaskState::Cancelled).take(CANCELLED_LINES_MAX));
     let waiting = [TaskState::Idle, TaskState::Active, TaskState::Crashed].into_iter();
-    let waiting = waiting.flat_map(in_state);
-    involved.extend(waiting.filter(|tasks| tasks.owners.iter().any(|name| owners.contains(&name))));
+    let is_involved = |tasks: &&TaskLocation| {
+        // The test's own task, in which a controller runs, has no name.
+        let is_stuck_call = tasks.is_in_call && tasks.owners.is_empty() && !stuck.is_empty();
+        is_stuck_call || tasks.owners.iter().any(|name| owners.contains(&name))
+    };
+    let mut waiting: Vec<_> = waiting.flat_map(in_state).filter(is_involved).collect();
+    waiting.sort_by_key(|tasks| !tasks.is_in_call);
+    involved.extend(waiting);
     let is_other =
         |tasks: &&TaskLocation| tasks.state != TaskState::Cancelled && !involved.contains(tasks);
-    let others = all.iter().filter(is_other).collect();
+    let mut others: Vec<_> = all.iter().filter(is_other).collect();
+    others.sort_by_key(|tasks| !tasks.is_in_call);
     (involved, others)
 }
 
@@ -199,6 +208,7 @@ mod tests {
             state,
             owners: Vec::new(),
             solution_line: Some((format!("{folder}/src/lib.rs"), 1)),
+            is_in_call: sentence == "call",
             sentence: sentence.to_owned(),
         };
         let all = [
@@ -223,6 +233,7 @@ mod tests {
             state,
             owners: vec![owner.to_owned()],
             solution_line: (sentence != "test").then(|| ("kvraft/src/lib.rs".to_owned(), 1)),
+            is_in_call: sentence == "call",
             sentence: sentence.to_owned(),
         };
         let all = [
@@ -231,13 +242,15 @@ mod tests {
             tasks("healthy", TaskState::Idle, "2"),
             tasks("holder", TaskState::Active, "0"),
             tasks("test", TaskState::Blocked, "2"),
+            tasks("call", TaskState::Active, "1"),
+            tasks("call", TaskState::Active, "client 7"),
             tasks("aborted", TaskState::Cancelled, ""),
             tasks("aborted earlier", TaskState::Cancelled, ""),
         ];
         let (involved, others) = partition_tasks(&all, &["1".to_owned()]);
         let [involved, others] = [involved, others]
             .map(|list| list.iter().map(|tasks| tasks.sentence.as_str()).collect::<Vec<_>>());
-        assert_eq!(involved, ["lock", "aborted", "stuck", "holder"]);
-        assert_eq!(others, ["healthy", "test"]);
+        assert_eq!(involved, ["lock", "aborted", "call", "stuck", "holder"]);
+        assert_eq!(others, ["call", "healthy", "test"]);
     }
 }

@@ -229,9 +229,10 @@ impl<W: Write> Reporter for GoTestReporter<W> {
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {
         if let Some((job, report, result)) = self.only_failure.take() {
             let summary = package_summary_lines(job.case.go_package(), result.seconds, true, false);
-            let rest = report.screen_without_heading(&(summary + &totals.closing_lines()));
+            let heading = report.heading.clone();
+            let rest = report.below_heading(&(summary + &totals.closing_lines()));
             let slot = self.buffered_run(job.index);
-            (slot.report, slot.end) = (Some((report.heading, rest)), Some(result));
+            (slot.report, slot.end) = (Some((heading, rest)), Some(result));
             self.write_ready_output()?;
         }
         self.write_remaining_output()?;

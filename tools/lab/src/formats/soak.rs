@@ -79,7 +79,7 @@ impl<W: Write> Reporter for ManyRunsReporter<W> {
 
 /// Returns the end of a failed run's output, followed by its failure report.
 fn output_and_failure_report(job: &Job, outcome: JobOutcome) -> String {
-    let report = failure::build_and_save_report(job, &outcome).screen();
+    let report = failure::build_and_save_report(job, &outcome).with_heading();
     last_lines(&outcome.output.text()) + &report
 }
 

@@ -116,7 +116,7 @@ impl<W: Write> Reporter for SummaryReporter<W> {
         }
         counts.failed += 1;
         let text = match row.failed() {
-            1 => failure::build_and_save_report(job, &outcome).screen(),
+            1 => failure::build_and_save_report(job, &outcome).with_heading(),
             2..=FAILURES_PER_LAB_MAX => failure::one_line_report(job, &outcome),
             _ => return Ok(()),
         };

@@ -31,7 +31,10 @@ use runner::{
     workspace::{self, WorkspaceKind},
 };
 
-use super::cli::{self, HintLevel};
+use super::{
+    cli::{self, HintLevel},
+    next::requirements::position_of_rule,
+};
 
 /// The hints for one official test.
 pub(super) struct Hint {
@@ -118,9 +121,15 @@ pub(super) fn unique_pattern(case: &TestCase) -> String {
     select::unique_pattern_for_test(case, all_official_tests().iter().chain(&suites::cases()))
 }
 
-/// Returns whether there is a hint for `case`.
-pub(super) fn has_hint(case: &TestCase) -> bool {
-    find_hint(case).is_some()
+/// Returns the pattern with which `lab hint` explains `case`, if it is an official test or the test
+/// of a rule. Other tests may have no hint.
+pub(super) fn pattern_of_hint(case: &TestCase) -> Option<String> {
+    if find_hint(case).is_some() {
+        return Some(unique_pattern(case));
+    }
+    // The name of a test of Lab 1 has spaces, but its function selects it too.
+    let name = if case.name.contains(' ') { case.function } else { case.name };
+    position_of_rule(case).map(|_| name.to_owned())
 }
 
 /// Returns the hint for an official test, or `None` if the test has no hint.

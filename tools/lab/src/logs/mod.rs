@@ -4,6 +4,7 @@ pub(super) mod cell;
 mod columns;
 mod diff;
 mod filter;
+mod stateless;
 mod subject;
 
 use std::{
@@ -32,7 +33,7 @@ const EXIT_PROBLEM_FOUND: u8 = 1;
 
 /// Shows a trace, or says why it cannot.
 pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
-    let Some(trace) = read_trace_or_print_error(&question.file) else {
+    let Some(mut trace) = read_trace_or_print_error(&question.file) else {
         return Ok(exit::USAGE_ERROR);
     };
     if let Some(other) = &question.diff {
@@ -46,6 +47,9 @@ pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
     }
     if let Some(subject) = subject::requested_key_shard_or_client(question) {
         return subject::show(&trace, &subject, &mut io::stdout().lock());
+    }
+    if !question.messages {
+        stateless::add_events_from_messages(&mut trace);
     }
     let filter = match EventFilter::new(question, &trace) {
         Ok(filter) => filter,

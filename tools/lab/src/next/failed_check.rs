@@ -1,21 +1,21 @@
-//! Describes a failed run of a milestone's test.
+//! Describes a failed run of a milestone's test, and the rule that it has broken.
 
 use milestones::{Purpose, Rule};
-use run_protocol::{FailureKind, TestCase};
+use run_protocol::TestCase;
 use runner::{
-    output::{TERMINAL_COLUMNS, indented, wrap},
-    words::repetition_label,
+    output::indented,
+    screen::{Label, Row},
 };
 
 use super::{
-    check::{Checker, Unmet},
-    requirements::{Place, Subject, broken_rule},
-    screen::{section, skip_command, wrapped},
+    check::Unmet,
+    overview::wrapped,
+    requirements::{Place, broken_rule},
 };
 use crate::{
     explaining::{
-        explanation::rows_left,
-        failure::{build_and_save_report, replay_line, shortened_line, timeline_command},
+        explanation::Part,
+        failure::{Report, build_and_save_report, replay_row, shortened_line, timeline_command},
     },
     running::{plan::runs_programs, report::JobOutcome},
 };
@@ -25,116 +25,86 @@ const MESSAGE_LINES_MAX: usize = 6;
 /// The number of lines that are shown of what a failed run has printed.
 const PRINTED_LINES_MAX: usize = 5;
 
-/// Names the rule that a run has proved broken, if there is one, for `lab test`.
-pub(crate) fn describe_broken_rule(case: &TestCase, run: &JobOutcome) -> String {
-    let Some((place, rule)) = broken_rule(case, run) else { return String::new() };
-    let label = match rule.purpose {
-        Purpose::Advice => "    advice that is not followed: ".to_owned(),
-        Purpose::NextLabTests => {
-            format!("    broken rule, which only {} demands: ", next_lab(place))
-        }
-        _ => "    broken rule: ".to_owned(),
-    };
-    wrap(rule.statement, &label, "        ", TERMINAL_COLUMNS)
-        + &format!("    read: {}\n", section(place))
-}
+/// A rule that a run has proved broken, and its milestone.
+pub(crate) struct BrokenRule(Place, &'static Rule);
 
-/// Shows the end of what the failed run has printed, if anything. The prints of real processes are
-/// in their timeline instead.
-pub(super) fn last_prints(Unmet { job, run, .. }: &Unmet) -> String {
-    let lines = run.output.last_prints(PRINTED_LINES_MAX);
-    if lines.is_empty() || runs_programs(&job.case) {
-        return String::new();
+impl BrokenRule {
+    /// Returns the rule that a run of `case` has proved broken, if there is one.
+    pub(crate) fn of(case: &TestCase, run: &JobOutcome) -> Option<Self> {
+        broken_rule(case, run).map(|(place, rule)| Self(place, rule))
     }
-    let label = repetition_label(run.record.clock);
-    format!("The run last printed this (the command after `{label}:` shows more):\n")
-        + &indented(&lines.join("\n"), 4)
+
+    /// Returns the row that states the rule, and says if its own lab does not need it.
+    pub(crate) fn row(&self) -> Row {
+        let with_purpose = || format!("{} {}", self.1.statement, self.purpose());
+        match self.1.purpose {
+            Purpose::Advice => Label::Advice.row(with_purpose()),
+            Purpose::NextLabTests => Label::Broken.row(with_purpose()),
+            _ => Label::Broken.row(self.1.statement),
+        }
+    }
+
+    pub(crate) fn is_for_safety(&self) -> bool {
+        self.1.purpose == Purpose::Safety
+    }
+
+    /// Returns the section that explains the rule.
+    pub(crate) fn section(&self) -> String {
+        self.0.section()
+    }
+
+    /// Describes the rule for a full report.
+    pub(crate) fn details(&self) -> String {
+        let Rule { id, statement, .. } = self.1;
+        let (purpose, section) = (self.purpose(), self.section());
+        format!("    rule `{id}`: {statement} {purpose}\n    read: {section}\n")
+    }
+
+    fn purpose(&self) -> String {
+        match self.1.purpose {
+            Purpose::Safety => "Safety depends on it.".to_owned(),
+            Purpose::Progress => "Progress depends on it.".to_owned(),
+            Purpose::CourseTests => "The course demands it.".to_owned(),
+            Purpose::NextLabTests => {
+                format!("Only the official tests of {} demand it.", next_lab(self.0))
+            }
+            Purpose::Advice => "You may go on without it.".to_owned(),
+        }
+    }
 }
 
-/// Describes a failed check with the report of its run, and says what to do about it. The text ends
-/// with `last_lines`, and fits on one screen.
-pub(super) fn in_full(checker: &Checker, unmet: &Unmet, last_lines: &str) -> String {
+/// Returns the report of a failed check, with the run's last prints and without paths into our
+/// tests.
+pub(super) fn report(unmet: &Unmet) -> Report {
     let Unmet { job, run, .. } = unmet;
     let mut report = build_and_save_report(job, run);
     report.omit_paths_of_tests();
-    report.add_prints(&last_prints(unmet));
-    let mut footer = String::new();
-    footer.extend(report.file.iter().map(|file| format!("report: {}\n", file.display())));
-    footer.extend(report.timeline_command.iter().map(|command| format!("timeline: {command}\n")));
-    footer += &format!("{}\n", replay_line(job, run));
-    footer.extend(report.tool.iter().map(|command| format!("try:    {command}\n")));
-    footer.extend(skip_line(checker, unmet));
-    footer.extend(unmet.broken_rule().map(|(place, _)| format!("read:   {}\n", section(place))));
-    footer += last_lines;
-    let heading = heading(unmet);
-    let explanation = report.explanation(rows_left(&[&heading, &footer]));
-    heading + &explanation + &footer
-}
-
-/// Describes the failed check of a new task in the rows that are left between `above` and `below`.
-/// The code may only be missing, so it names no broken rule.
-pub(super) fn below_task(above: &str, unmet: &Unmet, below: &str) -> String {
-    let mut report = build_and_save_report(&unmet.job, &unmet.run);
-    report.omit_paths_of_tests();
-    report.add_prints(&last_prints(unmet));
-    let heading = format!("So far, the test `{}` fails:\n", unmet.job.case.name);
-    let footer: String =
-        report.file.iter().map(|it| format!("report: {}\n", it.display())).collect();
-    let explanation = report.explanation(rows_left(&[above, &heading, &footer, below]));
-    heading + &explanation + &footer
-}
-
-/// Says how to go on without the failed check. Returns `None` if the code has panicked, hung or
-/// died, because that is a bug in any design, and later tests would meet it again.
-fn skip_line(checker: &Checker, unmet: &Unmet) -> Option<String> {
-    use FailureKind::{Deadlock, Died, Hang, Panic};
-    let Unmet { place, requirement, job, run } = unmet;
-    let kind = run.record.failure.as_ref().map(|failure| failure.kind);
-    if matches!(kind, Some(Panic | Hang | Deadlock | Died)) {
-        return None;
+    if report.screen.statement.is_empty() {
+        report.screen.statement.push(failed_test(unmet));
     }
-    let name = match requirement.subject {
-        Subject::Rule(rule) if unmet.broken_rule() == Some((*place, rule)) => rule.id,
-        Subject::Rule(_) => job.case.name,
-        Subject::Official | Subject::Extra => &requirement.id,
-    };
-    Some(format!("to skip it for now: {}\n", skip_command(checker, *place, name)))
+    // The prints of real processes are in their timeline.
+    let prints = run.output.last_prints(PRINTED_LINES_MAX);
+    if !prints.is_empty() && !runs_programs(&job.case) {
+        let text = format!("    last prints:\n{}", indented(&prints.join("\n"), 6));
+        report.explanation.add(Part::Prints, &text);
+        report.add_to_file(&text);
+    }
+    report
 }
 
 /// Describes a failed check with only the test's message.
 pub(super) fn in_brief(unmet: &Unmet) -> String {
-    let lines = unmet.run.record.failure.iter().flat_map(|failure| failure.message.lines());
-    let mut text = heading(unmet);
+    let Unmet { job, run, .. } = unmet;
+    let rule = BrokenRule::of(&job.case, run);
+    let mut text = rule.map_or_else(|| failed_test(unmet), |rule| rule.row()).to_string();
+    let lines = run.record.failure.iter().flat_map(|failure| failure.message.lines());
     text.extend(lines.take(MESSAGE_LINES_MAX).map(|line| wrapped(&shortened_line(line))));
-    let timeline = timeline_command(&unmet.job, &unmet.run);
-    text.extend(timeline.map(|command| format!("timeline: {command}\n")));
-    text + &replay_line(&unmet.job, &unmet.run) + "\n"
+    text.extend(timeline_command(job, run).map(|command| Label::Try.row(command).to_string()));
+    text + &replay_row(job, run).to_string()
 }
 
-/// Names the rule that a run has proved broken. Without such a rule, says what has happened.
-fn heading(unmet: &Unmet) -> String {
-    let test = unmet.job.case.name;
-    let Some((place, Rule { id, purpose, statement, .. })) = unmet.broken_rule() else {
-        return match unmet.run.record.failure.as_ref().map(|failure| failure.kind) {
-            Some(FailureKind::Panic) => format!("The code panics in the test `{test}`:\n"),
-            Some(FailureKind::Hang | FailureKind::Deadlock) => {
-                format!("The code hangs in the test `{test}`:\n")
-            }
-            Some(FailureKind::Died) => format!("The process dies in the test `{test}`:\n"),
-            _ => format!("The test `{test}` fails:\n"),
-        };
-    };
-    let verdict = match purpose {
-        Purpose::Safety => format!("The rule `{id}` is broken. Safety depends on it"),
-        Purpose::Progress => format!("The rule `{id}` is broken. Progress depends on it"),
-        Purpose::CourseTests => format!("The rule `{id}` is broken. The course demands it"),
-        Purpose::NextLabTests => {
-            let lab = next_lab(place);
-            format!("The rule `{id}` is broken. Only the official tests of {lab} demand it")
-        }
-        Purpose::Advice => format!("The advice `{id}` is not followed. You may go on without it"),
-    };
-    format!("{verdict}:\n{}The test `{test}` shows:\n", wrapped(statement))
+fn failed_test(unmet: &Unmet) -> Row {
+    Label::Failed.row(format!("The test `{}` does not pass.", unmet.job.case.name))
 }
 
 /// Names the lab that follows the milestone's lab in its edition, as in `Lab 3`.

@@ -9,11 +9,13 @@
 //! | `runs` | runs their tests on a fixed number of seeds |
 //! | `overlap` | runs tests of real processes together, also across milestones |
 //! | `unit_tests`, `unit_runs` | check the functions of a guided lab, before any simulation |
-//! | `screen`, `failed_check`, `unit_screen`, `status_line` | write the output |
+//! | `screen` | builds the screen of a task, of a failure, or of the end of a lab |
+//! | `overview`, `failed_check`, `unit_screen`, `status_line` | write the parts of the output |
 
 mod check;
 mod failed_check;
 mod overlap;
+mod overview;
 pub(crate) mod requirements;
 mod runs;
 mod screen;
@@ -33,6 +35,7 @@ use run_protocol::{
 };
 use runner::{
     exit::{FAILED, PASSED},
+    failure::is_todo_panic,
     output::{print_line, print_note},
     seed,
     signals::TerminationSignals,
@@ -40,10 +43,10 @@ use runner::{
     workspace::{self, WorkspaceKind},
 };
 
-pub(crate) use self::failed_check::describe_broken_rule;
+pub(crate) use self::failed_check::BrokenRule;
 use self::{
     check::{Checker, Scope, Unmet},
-    requirements::{Place, breaks_unneeded_rule},
+    requirements::{Place, breaks_unneeded_rule, is_official},
     stop::Cause,
     unit_tests::{UNIT_TESTS_ID, UnitTests},
 };
@@ -86,7 +89,9 @@ pub(super) fn run(args: &NextArgs) -> io::Result<u8> {
                 list_results(&mut checker, &places, args.milestone.is_some()).await
             } else if args.brief {
                 let place = walk::first_open_milestone_for_watch(&mut checker, &steps).await?;
-                place.map_or(Ok(()), |place| print_line(&screen::one_line(place))).map(|()| PASSED)
+                place
+                    .map_or(Ok(()), |place| print_line(&overview::one_line(place)))
+                    .map(|()| PASSED)
             } else {
                 show_next_milestone(&mut checker, &steps, kind).await
             }
@@ -175,17 +180,36 @@ async fn show_next_milestone(
     kind: WorkspaceKind,
 ) -> io::Result<u8> {
     let Some(mut stop) = walk::first_open_milestone(checker, steps).await? else {
-        print_line(&screen::all_reached(checker, steps, kind))?;
+        checker.saved.iter().for_each(SavedResults::clear_latest_check);
+        print_line(screen::end(checker, steps, kind).trim_end())?;
         return Ok(PASSED);
     };
-    let is_task = stop.outcome == Outcome::NotBegun;
-    if let Cause::Run(unmet) = &mut stop.cause
-        && (!is_task || screen::task_has_diagnosis(unmet))
-    {
-        trace_failure(unmet).await?;
+    if stop.outcome != Outcome::NotBegun {
+        if let Cause::Run(unmet) = &mut stop.cause {
+            trace_failure(unmet).await?;
+        }
+        print_line(screen::failure(checker, steps, &stop).trim_end())?;
+        return Ok(FAILED);
     }
-    print_line(&screen::open_milestone(checker, steps, &stop))?;
-    Ok(if is_task { PASSED } else { FAILED })
+    let mut example = None;
+    let unmet = match &mut stop.cause {
+        Cause::Run(unmet) => Some(&mut **unmet),
+        Cause::UnitTest(_) if stop.is_new => {
+            example = checker.example_of_failure(stop.place).await?;
+            example.as_mut()
+        }
+        Cause::UnitTest(_) => None,
+    };
+    // An official test would take too long to repeat, and a `todo!` needs no explanation.
+    if let Some(Unmet { job, run, .. }) = unmet
+        && !is_official(&job.case)
+        && !run.record.failure.as_ref().is_some_and(is_todo_panic)
+    {
+        let session = JobContext::new(Plan::of_runs(&[], None))?;
+        replay::rerun_failure_with_tracing(&session, job, run).await;
+    }
+    print_line(screen::task(checker, steps, &stop, example.as_ref()).trim_end())?;
+    Ok(PASSED)
 }
 
 /// Checks the rules of each milestone, and prints one line for each. If `explains` is true, a
@@ -207,18 +231,18 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
         let has_more = place.is_last() || checker.unit_tests.is_some();
         let limit = if unmet.is_none() && has_more { " (only its rules)" } else { "" };
         print_line(&format!("{word}  {}  {}{limit}", place.step.name, place.milestone.title))?;
-        screen::remarks(checker, |other| other == place).lines().for_each(print_note);
+        overview::remarks(checker, |other| other == place).lines().for_each(print_note);
         let Some(mut unmet) = unmet else { continue };
         code = FAILED;
         if explains {
             trace_failure(&mut unmet).await?;
-            print_line(failed_check::in_full(checker, &unmet, note_for_last_screen()).trim_end())?;
+            print_line(screen::failure_of_one_milestone(checker, &unmet).trim_end())?;
         } else {
             failed_check::in_brief(&unmet).lines().for_each(print_note);
         }
     }
     if !explains || code == PASSED {
-        note_for_last_screen().lines().for_each(print_note);
+        note_for_last_screen().inspect(|note| print_note(&format!("note: {note}")));
     }
     Ok(code)
 }

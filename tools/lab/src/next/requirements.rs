@@ -7,6 +7,7 @@ use run_protocol::{
     course::{Lab, Step, is_my_test, lab_of_part},
 };
 use runner::{
+    screen::Screen,
     suites,
     workspace::{self, Unwritten},
 };
@@ -41,18 +42,25 @@ impl Place {
         (self.step.lab().steps().position(|step| step == self.step), self.index)
     }
 
-    /// Returns the lines that name the milestone's functions, if the lab is guided.
-    pub(super) fn describe_functions(&self) -> String {
-        workspace::describe_functions(
-            &workspace::find_root().unwrap_or_default(),
-            self.step,
-            self.milestone,
-        )
+    /// Returns the milestone's number with its step, such as `2A.3`.
+    pub(super) fn number(&self) -> String {
+        format!("{}.{}", self.step.name, self.index + 1)
+    }
+
+    /// Returns the section that explains the milestone.
+    pub(super) fn section(&self) -> String {
+        format!("{}#{}", self.step.page, self.milestone.section)
+    }
+
+    /// Returns the screen of the milestone's task, without anything that a test has shown.
+    pub(super) fn task_screen(&self) -> Screen {
+        workspace::task_screen(&workspace::find_root().unwrap_or_default(), self.step, self.index)
     }
 
     /// Returns whether the learner does this milestone by filling in our functions.
     pub(super) fn is_guided(&self) -> bool {
-        !self.describe_functions().is_empty()
+        let root = workspace::find_root().unwrap_or_default();
+        !workspace::describe_functions(&root, self.step, self.milestone).is_empty()
     }
 
     /// Returns the functions that are new in this milestone of a guided lab.

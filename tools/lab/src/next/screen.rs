@@ -1,456 +1,337 @@
-//! The texts of `lab next`.
+//! Builds the three screens of `lab next`: a task, a failure, and the end of a lab.
 
-use milestones::{Purpose, milestones_of};
-use progress::{Mark, Outcome, checklist, lab_heading};
-use run_protocol::{course::Step, shell::variables_for_make_command};
+use milestones::{Purpose, questions_of};
+use progress::{Mark, Outcome};
+use run_protocol::{
+    Failure, FailureKind, TestCase,
+    course::{Lab, Step},
+    shell::variables_for_make_command,
+};
 use runner::{
     compiler_warnings::forgotten_awaits,
     failure::is_todo_panic,
-    output::{TERMINAL_COLUMNS, wrap},
+    output::indented,
+    screen::{Kind, Label, Row, Screen, stdout_has_colour},
     workspace::{self, Unwritten, WorkspaceKind},
 };
 
 use super::{
     check::{Checker, NewTick, Unmet},
     failed_check,
+    overview::{self, LISTED_TICKS_MAX},
     requirements::{Place, Subject},
-    stop::{Cause, Stop, is_in_earlier_work, may_lack_code},
+    stop::{Cause, Stop},
     unit_screen,
-    unit_tests::{UNIT_TESTS_ID, UnitFailure, UnitTests},
+    unit_tests::{UNIT_TESTS_ID, UnitFailure},
 };
 use crate::{
-    explaining::{explanation::printed_line, failure::replay_line, source_functions::function_at},
+    explaining::{
+        explanation::Part,
+        failure::{Report, more_row, replay_row},
+        source_functions::function_at,
+    },
+    hints::pattern_of_hint,
     running::blocking_call::note_for_last_screen,
 };
 
-/// The number of rows in which a new task shows why its check fails.
-const NEW_TASK_FAILURE_ROWS_MAX: usize = 4;
-/// More new ticks than this are counted, and not listed.
-const LISTED_TICKS_MAX: usize = 4;
+/// The number of rows in which a task tells how its check fails.
+const STORY_ROWS_MAX: usize = 4;
+/// A screen offers to skip a check once it has failed with this many versions of the code.
+const FAILURES_BEFORE_SKIP: u32 = 3;
+/// The parts of a failure's explanation that a task shows. The others look for a bug.
+const PARTS_OF_TASK: [Part; 6] =
+    [Part::Stack, Part::Summary, Part::Evidence, Part::Messages, Part::Prints, Part::LastEvents];
 
-/// Describes the first milestone in `steps` that is not reached. The terminal may show only the
-/// last rows, so those have the new ticks, and the task or the failure.
-pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
-    let command = format!("then:   {}", make_next(checker, stop.place.step));
-    let then = last_notes(checker) + &command;
-    match (&stop.cause, stop.outcome) {
-        (_, Outcome::NotBegun) => overview(checker, steps, stop) + &new_task(checker, stop, &then),
-        (Cause::Run(unmet), _) => {
-            overview(checker, steps, stop) + &failed_run(checker, stop, unmet, &then)
-        }
-        // Unit tests run first, so nothing is known about the other milestones.
-        (Cause::UnitTest(failure), _) => {
-            lab_heading(stop.place.step) + &failed_unit_test(checker, stop, failure) + &command
-        }
-    }
-}
-
-/// Shows what the command has found out about the milestones before the open one.
-fn overview(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
-    let Place { step, index, .. } = stop.place;
-    let mut text = lab_heading(step);
-    for earlier in steps.iter().take_while(|earlier| **earlier != step) {
-        text += &earlier_step(checker, earlier, stop.deferred.contains(earlier));
-    }
-    text += &format!("Part {}, {}:\n", step.name, step.title);
-    text += &checklist(step, index, |milestone| checker.mark_of(step, milestone));
-    text += &reuse_note(checker);
-    if checker.has_sampled {
-        text += "(Older rules ran with one new seed. A part's tick needs all four.)\n";
-    }
-    // In the open milestone, a situation may fail to come about only because code is missing.
-    text += &unchecked_rules(checker, |place| place.step == step && place.index < index);
-    // A learner may finish a step at once, so the advice of earlier steps has to be shown too.
-    text += &tolerated_failures(checker, |place| place.order() < stop.place.order());
-    // Until all rules of a part hold, its messages may still lack fields.
-    let is_after_rules = matches!(&stop.cause, Cause::Run(it) if !it.requirement.subject.is_rule());
-    if stop.outcome != Outcome::NotBegun && is_after_rules {
-        text += &referee_note(checker, step);
-    }
-    text + "\n" + &lessons(checker)
-}
-
-/// Shows a task that the learner has not begun, with the place at which to begin. The text ends
-/// with `then`.
-fn new_task(checker: &Checker, stop: &Stop, then: &str) -> String {
-    let place = stop.place;
-    let has_new_part = checker.new_ticks.last().is_some_and(|it| it.place.step != place.step);
-    let part = has_new_part.then(|| format!("Part {}, {}:\n", place.step.name, place.step.title));
-    let above = format!(
-        "{}{}Milestone {} is next. Your task:\n{}\n",
-        new_ticks(checker),
-        part.unwrap_or_default(),
-        place.index + 1,
-        task(place)
-    );
-    let below = format!("{}read:   {}\n{then}", forgotten_awaits(place.step.lab()), section(place));
-    let start = match &stop.cause {
-        Cause::UnitTest(failure) if failure.unwritten.is_some() => {
-            let first = place.first_unwritten(place.new_functions()).filter(|_| stop.is_new);
-            let start = first.as_ref().or(failure.unwritten.as_ref()).map(begin_at);
-            // Only the unit tests may keep a learner who does not want the function from going on.
-            start
-                .into_iter()
-                .chain((!stop.is_new).then(|| skip_unit_tests(checker, place)))
-                .collect()
-        }
-        Cause::UnitTest(failure) => unit_screen::describe("So far, ", failure),
-        Cause::Run(unmet) if task_has_diagnosis(unmet) => {
-            failed_check::below_task(&above, unmet, &below)
-        }
-        Cause::Run(unmet) => start_of_task(unmet),
+/// Draws a task that the learner has not begun. The code may only be missing, so its failed run
+/// gets no rule and no cause. `example` is such a run, if a unit test has stopped the check.
+pub(super) fn task(
+    checker: &Checker,
+    steps: &[&'static Step],
+    stop: &Stop,
+    example: Option<&Unmet>,
+) -> String {
+    let mut screen = Screen {
+        overview: overview::up_to(checker, steps, stop, stop.place),
+        news: news(checker),
+        remarks: [forgotten_awaits(stop.place.step.lab()), notes(checker)].concat(),
+        ..stop.place.task_screen()
     };
-    above + &start + &below
-}
-
-/// Returns whether the screen of a new task explains its failed run. It does if a guided milestone
-/// has no function left to write, because the run is then the only hint at what is missing.
-pub(super) fn task_has_diagnosis(unmet: &Unmet) -> bool {
-    unmet.place.is_guided() && unwritten_function(unmet).is_none()
-}
-
-/// Describes a run that has failed although the learner has begun its milestone.
-fn failed_run(checker: &Checker, stop: &Stop, unmet: &Unmet, then: &str) -> String {
-    let (place, number) = (stop.place, stop.place.index + 1);
-    let is_unseen = stop.is_new && !is_in_earlier_work(unmet);
-    // A failure in earlier work has nothing to do with the task. Any edit may break a milestone.
-    let mut text = match stop.outcome {
-        _ if is_unseen || !unmet.requirement.subject.is_rule() => String::new(),
-        Outcome::Broken => format!(
-            "Milestone {number} {}. Your task:\n{}\n",
-            state(stop),
-            wrapped(place.milestone.task)
-        ),
-        _ => format!("Milestone {number} {}. Your task:\n{}\n", state(stop), task(place)),
+    screen.statement.extend(start_of_task(stop).map(|text| Label::Begin.row(text)));
+    let (unmet, hint, skip) = match &stop.cause {
+        Cause::Run(unmet) => {
+            let hint = pattern_of_hint(&unmet.job.case);
+            has_failed_often(checker, unmet.job.case.name, hint.as_deref());
+            (Some(&**unmet), hint, None)
+        }
+        Cause::UnitTest(failure) => {
+            let hint = hint_of_milestone(stop.place);
+            let is_offered = has_failed_often(checker, &failure.test.name, hint.as_deref());
+            let has_reached_todo = |it: &&Unmet| it.failure().is_some_and(is_todo_panic);
+            let skip = is_offered.then(|| skip_unit_tests(checker, stop.place));
+            (example.filter(|it| !has_reached_todo(it)), hint, skip)
+        }
     };
-    if stop.is_new && may_lack_code(unmet) && !place.is_written() {
-        text += "This milestone is new, so the failure may only show that its code is missing.\n";
+    let mut report = unmet.map(failed_check::report).unwrap_or_default();
+    if let Some(unmet) = unmet {
+        let is_todo = unmet.failure().is_some_and(is_todo_panic);
+        if !is_todo {
+            screen.statement.push(story(unmet, report.explanation.lines_mut(Part::Message)));
+        }
+        let draw = report.draw_command.clone().map(|command| Label::Draw.row(command));
+        let has_run = !is_todo || !report.explanation.lines_mut(Part::Prints).is_empty();
+        let replay = has_run.then(|| replay_row(&unmet.job, &unmet.run));
+        screen.footer.extend(draw.or(replay));
     }
-    let mut last_lines = new_ticks(checker) + &state_line(stop);
-    if is_unseen {
-        let task = format!("Your task: {}", place.milestone.task);
-        // Without new ticks, the rows are better spent on the failure.
-        *(if checker.new_ticks.is_empty() { &mut text } else { &mut last_lines }) +=
-            &wrapped(&task);
-        let is_linked = unmet.broken_rule().is_some_and(|(own, _)| own == place);
-        last_lines.extend((!is_linked).then(|| format!("task:   {}\n", section(place))));
-    }
-    text + &failed_check::in_full(checker, unmet, &(last_lines + then))
+    report.explanation.keep_only(&PARTS_OF_TASK);
+    // The report has the hint too, and the run needs the row.
+    let more = report.file.as_deref().map(|file| more_row(file, "the full report, and hints"));
+    screen.footer.extend(more.or(hint.map(|pattern| hint_row(&pattern))).into_iter().chain(skip));
+    Report { screen, ..report }.draw("")
 }
 
-fn failed_unit_test(checker: &Checker, stop: &Stop, failure: &UnitFailure) -> String {
-    let UnitFailure { place, file, test, panic, .. } = failure;
-    let command = checker.unit_tests.as_ref().map(UnitTests::command).unwrap_or_default();
-    let Place { step, index, milestone } = place;
-    [
-        format!("Part {}, {}:\n  [>] {}. {}\n", step.name, step.title, index + 1, milestone.title),
-        format!("\nYour task:\n{}\n", task(*place)),
-        unit_screen::describe("", failure),
-        unit_screen::last_prints(panic),
-        format!("test:   {}:{}\nreplay: {command} {}\n", file.display(), test.line, test.name),
-        skip_unit_tests(checker, *place),
-        format!("read:   {}\n", section(*place)),
-        new_ticks(checker),
-        state_line(stop),
-    ]
-    .concat()
-}
-
-fn skip_unit_tests(checker: &Checker, place: Place) -> String {
-    format!("if you leave our design: {}\n", skip_command(checker, place, UNIT_TESTS_ID))
-}
-
-fn state(stop: &Stop) -> &'static str {
+/// Draws a check that fails although the learner has begun its milestone, or has passed it.
+pub(super) fn failure(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
+    let present = stop.present(checker, steps);
+    let (mut report, has_task) = match &stop.cause {
+        Cause::Run(unmet) => {
+            (failed_run(checker, unmet, present), unmet.requirement.subject.is_rule())
+        }
+        Cause::UnitTest(failure) => (failed_unit_test(checker, failure, present), true),
+    };
+    let screen = &mut report.screen;
+    screen.overview = overview::up_to(checker, steps, stop, present);
+    screen.news = news(checker);
     if stop.outcome == Outcome::Broken {
-        "has passed before, but fails now"
+        let note = format!("This is a check of {}, which has passed before.", stop.place.number());
+        screen.statement.push(Label::Note.row(note));
+    } else if has_task {
+        // The functions of a task may be innocent of a failed run, so they stay off its screen.
+        let count = if matches!(stop.cause, Cause::Run(_)) { 1 } else { usize::MAX };
+        let rows = present.task_screen().statement.into_iter().take(count);
+        screen.overview += &rows.fold("\n".to_owned(), |text, row| text + &row.to_string());
+    }
+    report.draw("")
+}
+
+/// Draws a failure of the only milestone that the command has checked.
+pub(super) fn failure_of_one_milestone(checker: &Checker, unmet: &Unmet) -> String {
+    failed_run(checker, unmet, unmet.place).draw("")
+}
+
+/// Returns the report of a failed run, for a learner who works on the milestone `present`.
+fn failed_run(checker: &Checker, unmet: &Unmet, present: Place) -> Report {
+    let (mut report, task) = (failed_check::report(unmet), present.task_screen());
+    let (rule, skip) = (unmet.broken_rule(), skip_run(checker, unmet));
+    let rows = task.statement.iter().chain(&skip).map(|row| indented(&row.to_string(), 4));
+    report.add_to_file(&rows.collect::<String>());
+    let screen = &mut report.screen;
+    screen.title = task.title;
+    if rule.is_some() {
+        let is_written = |row: &Row| matches!(row.label, Label::Write | Label::Review);
+        screen.remarks.extend(task.statement.into_iter().filter(is_written));
     } else {
-        "is not reached yet"
+        screen.footer.splice(1..1, task.footer);
     }
+    screen.remarks.extend(notes(checker));
+    let hint = pattern_of_hint(&unmet.job.case);
+    let is_offered = has_failed_often(checker, unmet.job.case.name, hint.as_deref())
+        || rule.is_some_and(|(_, rule)| rule.purpose == Purpose::NextLabTests);
+    screen.footer.splice(1..1, skip.filter(|_| is_offered));
+    report
 }
 
-/// Names the milestone whose check has failed, because its checklist has usually scrolled off.
-fn state_line(stop: &Stop) -> String {
-    let advice = if stop.outcome == Outcome::Broken { " Did an edit break it?" } else { "" };
-    let Place { step, index, .. } = stop.place;
-    printed_line(&format!("Milestone {} of part {} {}.{advice}", index + 1, step.name, state(stop)))
-}
-
-/// Returns the notes that belong to the last rows of every screen.
-fn last_notes(checker: &Checker) -> String {
-    checker.unit_tests.as_ref().map(unit_screen::note).unwrap_or_default() + note_for_last_screen()
-}
-
-/// Lists the milestones that the learner has just reached.
-fn new_ticks(checker: &Checker) -> String {
-    let name = |NewTick { place, .. }: &NewTick| {
-        format!("{}.{} {}", place.step.name, place.index + 1, place.milestone.title)
+/// Returns the report of a failed unit test, for a learner who works on the milestone `present`.
+fn failed_unit_test(checker: &Checker, failure: &UnitFailure, present: Place) -> Report {
+    let (hint, skip) = (hint_of_milestone(failure.place), skip_unit_tests(checker, failure.place));
+    let more =
+        checker.unit_tests.as_ref().and_then(|it| unit_screen::save_report(it, failure, &skip));
+    let is_offered = has_failed_often(checker, &failure.test.name, hint.as_deref());
+    let read = Label::Read.row(failure.place.section());
+    let footer = [Some(read), more, is_offered.then_some(skip), hint.as_deref().map(hint_row)];
+    let mut report = Report::default();
+    report
+        .explanation
+        .lines_mut(Part::Message)
+        .push(unit_screen::evidence(failure).trim_end().into());
+    report.screen = Screen {
+        title: present.task_screen().title,
+        statement: vec![Label::Broken.row(&failure.test.sentence)],
+        remarks: [forgotten_awaits(present.step.lab()), notes(checker)].concat(),
+        footer: footer.into_iter().flatten().collect(),
+        ..Screen::default()
     };
-    match &checker.new_ticks[..] {
-        all @ [.., last] if all.len() > LISTED_TICKS_MAX => {
-            printed_line(&format!("new: [x] {} milestones, up to {}", all.len(), name(last)))
-        }
-        all => all.iter().map(|tick| printed_line(&format!("new: [x] {}", name(tick)))).collect(),
-    }
-}
-
-/// Says what the milestones have proved that were reached before their task was ever shown. There
-/// is no lesson for somebody who has done many at once.
-fn lessons(checker: &Checker) -> String {
-    let lesson = |NewTick { place, .. }: &NewTick| {
-        let rule = place.milestone.rules.iter().find(|rule| rule.purpose != Purpose::Advice)?;
-        let (number, step) = (place.index + 1, place.step.name);
-        let heading =
-            format!("Your code also passes milestone {number} of part {step}. Its main rule is:");
-        Some(format!("{heading}\n{}", wrapped(rule.statement)))
-    };
-    let all: Vec<_> =
-        checker.new_ticks.iter().filter(|it| !it.was_shown).filter_map(lesson).collect();
-    if all.len() > LISTED_TICKS_MAX { String::new() } else { all.concat() }
-}
-
-/// Returns a milestone's task, with its functions if the lab is guided.
-fn task(place: Place) -> String {
-    wrapped(place.milestone.task) + &place.describe_functions()
+    report
 }
 
 /// Says that no milestone of `steps` holds the learner back, and what the learner can do now.
-pub(super) fn all_reached(
-    checker: &Checker,
-    steps: &[&'static Step],
-    kind: WorkspaceKind,
-) -> String {
-    let lab = steps[0].lab();
-    let mut text = lab_heading(steps[0]);
-    text.extend(steps.iter().map(|step| earlier_step(checker, step, false)));
-    text += &[reuse_note(checker), remarks(checker, |_| true), referee_note(checker, steps[0])]
-        .concat();
-    text += &[lessons(checker), new_ticks(checker), forgotten_awaits(lab), last_notes(checker)]
-        .concat();
-    let own = kind.learners_labs();
+pub(super) fn end(checker: &Checker, steps: &[&'static Step], kind: WorkspaceKind) -> String {
+    let (lab, own) = (steps[0].lab(), kind.learners_labs());
+    let mut screen = Screen {
+        kind: Kind::End,
+        overview: overview::of_all(checker, steps),
+        news: news(checker),
+        remarks: [forgotten_awaits(lab), notes(checker)].concat(),
+        ..Screen::default()
+    };
     if steps.len() == lab.steps().count() && own.contains(&lab) {
-        let last = steps[steps.len() - 1].name;
-        let open: Vec<_> = Place::all(&lab.steps().collect::<Vec<_>>())
-            .into_iter()
-            .filter(|place| checker.mark_of(place.step, place.milestone) == Mark::Skipped)
-            .collect();
+        let mut open = Place::all(steps);
+        open.retain(|place| checker.mark_of(place.step, place.milestone) == Mark::Skipped);
         let label = lab.label();
-        text += &if !open.is_empty() {
-            format!("\nApart from what you skipped, Lab {label} passes.\n")
+        screen.title = if !open.is_empty() {
+            format!("Apart from what you skipped, Lab {label} passes.")
         } else if checker.unchecked.iter().any(|it| matches!(it.subject, Subject::Official)) {
-            format!("\nLab {label} passes the official tests that were not skipped.\n")
+            format!("Lab {label} passes the official tests that were not skipped.")
         } else {
-            format!("\nLab {label} passes its official tests.\n")
+            format!("Lab {label} passes its official tests.")
         };
-        text += &format!("  make soak-{last:<11} looks for rare failures\n");
-        text += &format!("  make {:<16} packs the lab, and shows its points\n", "hand-in");
-        if own.len() > 1 {
-            text += &format!("  make {:<16} goes on to the next lab, if one is left\n", "next");
+        let soak = format!("make soak-{}", steps[steps.len() - 1].name);
+        screen.footer = vec![
+            Label::Soak.row(soak).with_remark("looks for rare failures"),
+            Label::Submit.row("make hand-in").with_remark("packs the lab, and shows its points"),
+            step_after(lab, &own),
+        ];
+        let skipped = open.iter().find(|place| !place.milestone.rules.is_empty());
+        screen.footer.extend(skipped.map(|Place { step, milestone, .. }| {
+            let name = format!("{}/{}", step.name, milestone.section);
+            let command = format!("make next LAB={} ARGS=--milestone={name}", lab.name);
+            Label::Try.row(command + &variables_for_make_command()).with_remark("a skipped rule")
+        }));
+    }
+    screen.draw(stdout_has_colour())
+}
+
+/// Returns the row that says what follows `lab` for a learner who writes the labs in `own`.
+fn step_after(lab: &Lab, own: &[&Lab]) -> Row {
+    match lab.edition.labs().skip_while(|other| *other != lab).nth(1) {
+        Some(next) if own.contains(&next) => {
+            let label = next.label();
+            Label::Next.row(format!("make next LAB={label}")).with_remark(next.title)
         }
-        if let Some(place) = open.iter().find(|place| !place.milestone.rules.is_empty()) {
-            text += &format!("To see a skipped rule again: {}\n", check_command(*place));
+        Some(next) => Label::Next
+            .row(format!("in the full repository, make handout LAB={} OUT=folder", next.name)),
+        None => {
+            Label::Next.row("in the full repository, make cluster runs these labs as real servers")
         }
     }
-    text.trim_end().to_owned()
 }
 
-/// Says that a milestone does not hold the learner back, while later ones are still checked.
-pub(super) fn passed_milestone(
-    checker: &Checker,
-    Place { step, index, milestone }: Place,
-) -> String {
-    let result = match checker.mark_of(step, milestone) {
-        Mark::Reached => "passed",
-        Mark::Unchecked => "not fully checked",
-        Mark::Skipped => "open",
+/// Lists the milestones that the learner has just reached, and the questions of a finished part.
+fn news(checker: &Checker) -> Vec<Row> {
+    let name =
+        |NewTick { place, .. }: &NewTick| format!("{} {}", place.number(), place.milestone.title);
+    let mut rows = match &checker.new_ticks[..] {
+        all @ [.., last] if all.len() > LISTED_TICKS_MAX => {
+            vec![Label::New.row(format!("[x] {} milestones, up to {}", all.len(), name(last)))]
+        }
+        all => all.iter().map(|tick| Label::New.row(format!("[x] {}", name(tick)))).collect(),
     };
-    format!("milestone {}, {}: {result}", index + 1, milestone.title)
+    let finished =
+        checker.new_ticks.iter().rfind(|tick| tick.place.is_last()).map(|it| it.place.step);
+    let questions =
+        finished.and_then(|step| Some(format!("{}#{}", step.page, questions_of(step)?)));
+    rows.extend(questions.map(|section| Label::Think.row(section)));
+    rows
 }
 
-/// Gives the task of a new milestone whose checks are still running.
-pub(super) fn task_during_check(place: Place) -> String {
-    format!(
-        "milestone {} is new. While its checks run (Ctrl-C stops them), here is its task:\n{}    read: {}",
-        place.index + 1,
-        task(place),
-        section(place)
-    )
+/// Returns the notes that belong on every screen.
+fn notes(checker: &Checker) -> Vec<Row> {
+    let blocking = note_for_last_screen().map(|note| Label::Note.row(note));
+    checker.unit_tests.iter().filter_map(unit_screen::note).chain(blocking).collect()
 }
 
-/// Names a milestone, for `lab watch`.
-pub(super) fn one_line(Place { step, index, milestone }: Place) -> String {
-    let (number, count, title) = (index + 1, milestones_of(step).len(), milestone.title);
-    format!("milestone {number} of {count} in {}: {title} (`make next` explains it)", step.name)
-}
-
-/// Returns the function whose `todo!` the run has reached, or else one that its milestone lacks.
-fn unwritten_function(Unmet { place, run, .. }: &Unmet) -> Option<Unwritten> {
-    let Some(todo) = run.record.failure.as_ref().filter(|failure| is_todo_panic(failure)) else {
-        return place.first_unwritten(place.new_functions());
+/// Says where in the code a task begins, if that is known.
+fn start_of_task(Stop { place, cause, is_new, .. }: &Stop) -> Option<String> {
+    let first = || place.first_unwritten(place.new_functions());
+    let Unwritten { function, file, line, is_todo } = match cause {
+        Cause::UnitTest(failure) => match &failure.unwritten {
+            Some(needed) => first().filter(|_| *is_new).unwrap_or_else(|| needed.clone()),
+            None => {
+                let (_, function) = unit_screen::suspects(failure).swap_remove(0);
+                return Some(format!("{function}, which fails a unit test"));
+            }
+        },
+        Cause::Run(unmet) => reached_todo(unmet.failure()).or_else(first)?,
     };
-    let source = workspace::read_source(&todo.file);
-    let function = function_at(&source, todo.line).unwrap_or_default().to_owned();
-    Some(Unwritten { function, file: todo.file.clone(), line: todo.line as usize, is_todo: true })
-}
-
-fn begin_at(Unwritten { function, file, line, is_todo }: &Unwritten) -> String {
-    let body = if *is_todo { "`todo!`" } else { "placeholder" };
+    let body = if is_todo { "`todo!`" } else { "placeholder" };
     let owner = if function.is_empty() { String::new() } else { format!(" of `{function}`") };
-    printed_line(&format!("Begin at the {body}{owner} in {file}:{line}."))
+    Some(format!("the {body}{owner} in {file}:{line}"))
 }
 
-/// Says where a task begins. The code may only be missing, so a failure gets just a few rows, and
-/// no blame.
-fn start_of_task(unmet: &Unmet) -> String {
-    let failure = unmet.run.record.failure.as_ref();
-    let start = match unwritten_function(unmet) {
-        Some(function) => begin_at(&function),
-        None => format!(
-            "So far, the test `{}` fails:\n{}If you have already written it, this says more:\n    {}\n",
-            unmet.job.case.name,
-            message_in_few_rows(failure.map_or("", |failure| &failure.message)),
-            check_command(unmet.place)
-        ),
-    };
-    let prints = failed_check::last_prints(unmet);
-    let replay =
-        if prints.is_empty() { String::new() } else { replay_line(&unmet.job, &unmet.run) + "\n" };
-    format!("{start}{prints}\n{replay}")
+/// Returns the function whose `todo!` has caused a failure, if one has.
+fn reached_todo(failure: Option<&Failure>) -> Option<Unwritten> {
+    let Failure { file, line, .. } = failure.filter(|failure| is_todo_panic(failure))?;
+    let function = function_at(&workspace::read_source(file), *line).unwrap_or_default().to_owned();
+    Some(Unwritten { function, file: file.clone(), line: *line as usize, is_todo: true })
 }
 
-/// Returns the first lines of a failure's message that fit into a few rows. A long first line loses
+/// Tells in a few rows how a run has failed, given the lines of its message. A long first line loses
 /// its beginning, because a test lists its steps there, and ends with the wrong result.
-fn message_in_few_rows(message: &str) -> String {
-    let mut story = message.lines().next().unwrap_or_default();
-    let mut text = wrapped(story);
-    while text.lines().count() > NEW_TASK_FAILURE_ROWS_MAX
-        && let Some((_, rest)) = story.split_once(". ").or_else(|| story.split_once(' '))
+fn story(unmet: &Unmet, message: &[String]) -> Row {
+    let fits = |text: &str| Label::SoFar.row(text).to_string().lines().count() <= STORY_ROWS_MAX;
+    let has_panicked = unmet.failure().is_some_and(|it| it.kind == FailureKind::Panic);
+    let start = if has_panicked { "The code panics at " } else { "" };
+    let mut rest = message.first().map_or("", |line| line.trim());
+    let mut text = format!("{start}{rest}");
+    while !fits(&text)
+        && let Some((_, shorter)) = rest.split_once(". ").or_else(|| rest.split_once(' '))
     {
-        (story, text) = (rest, wrapped(&format!("… {rest}")));
+        (rest, text) = (shorter, format!("… {shorter}"));
     }
-    for line in message.lines().skip(1).map(wrapped) {
-        if text.lines().count() + line.lines().count() > NEW_TASK_FAILURE_ROWS_MAX {
+    for line in message.iter().skip(1) {
+        let separator = if text.ends_with(['.', ':']) { "" } else { ";" };
+        let longer = format!("{text}{separator} {}", line.trim());
+        if !fits(&longer) {
             break;
         }
-        text += &line;
+        text = longer;
     }
-    text
+    Label::SoFar.row(text)
 }
 
-/// Lists the rules of some milestones that were not checked, and the tolerated failures.
-pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
-    unchecked_rules(checker, &is_shown) + &tolerated_failures(checker, &is_shown)
+/// Saves the check at which the command stops, and returns whether to offer to skip it.
+fn has_failed_often(checker: &Checker, name: &str, hint: Option<&str>) -> bool {
+    let saved = checker.saved.as_ref();
+    saved.is_some_and(|it| it.save_latest_check(name, hint.unwrap_or("")) >= FAILURES_BEFORE_SKIP)
 }
 
-/// Lists the rules of some milestones that were not checked.
-fn unchecked_rules(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
-    let mut text = String::new();
-    let shown: Vec<_> = checker.unchecked.iter().filter(|it| is_shown(it.place)).collect();
-    for alike in
-        shown.chunk_by(|one, other| one.subject == other.subject && one.reason == other.reason)
-    {
-        text += "\nNot checked for this design:\n";
-        if let Subject::Rule(rule) = alike[0].subject {
-            text += &wrapped(rule.statement);
-        }
-        let tests: Vec<_> = alike.iter().map(|it| format!("`{}`", it.test)).collect();
-        let each = if tests.len() > 1 { "Each of " } else { "" };
-        text += &wrapped(&format!("{each}{} {}", tests.join(", "), alike[0].reason));
-    }
-    text
+/// Returns the pattern for the hint of a milestone's first test.
+fn hint_of_milestone(place: Place) -> Option<String> {
+    let tests: Vec<TestCase> = place.requirements()?.into_iter().flat_map(|it| it.tests).collect();
+    pattern_of_hint(tests.first()?)
 }
 
-/// Describes the advice of some milestones that is not followed, and all missed deadlines.
-fn tolerated_failures(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
-    let mut text = String::new();
-    for unmet in &checker.tolerated {
-        let story = failed_check::in_brief(unmet);
-        match unmet.broken_rule() {
-            Some(_) if is_shown(unmet.place) => text += &format!("\n{story}"),
-            Some(_) => {}
-            None => {
-                text +=
-                    &format!("\nThis run has only missed a deadline, so you may go on.\n{story}");
-            }
-        }
-    }
-    text
+fn hint_row(pattern: &str) -> Row {
+    Label::Hint.row(format!("make hint TEST={pattern}"))
 }
 
-/// Returns the command that checks only this milestone, and reports any failure in full.
-fn check_command(Place { step, milestone, .. }: Place) -> String {
-    let variables = variables_for_make_command();
-    if milestone.rules.is_empty() {
-        return format!("make test-{}{variables}", step.name);
+fn skip_unit_tests(checker: &Checker, place: Place) -> Row {
+    skip_row(checker, place, UNIT_TESTS_ID).with_remark("if you leave our design")
+}
+
+/// Says how to go on without a failed check. Returns `None` if the code has panicked, hung or died,
+/// because that is a bug in any design, and later tests would meet it again.
+fn skip_run(checker: &Checker, unmet: &Unmet) -> Option<Row> {
+    use FailureKind::{Deadlock, Died, Hang, Panic};
+    let Unmet { place, requirement, job, .. } = unmet;
+    if unmet.failure().is_some_and(|it| matches!(it.kind, Panic | Hang | Deadlock | Died)) {
+        return None;
     }
-    let (lab, name) = (step.lab().name, format!("{}/{}", step.name, milestone.section));
-    format!("make next LAB={lab} ARGS=--milestone={name}{variables}")
+    let name = match requirement.subject {
+        Subject::Rule(rule) if unmet.broken_rule() == Some((*place, rule)) => rule.id,
+        Subject::Rule(_) => job.case.name,
+        Subject::Official | Subject::Extra => &requirement.id,
+    };
+    Some(skip_row(checker, *place, name))
 }
 
 /// Returns the command that goes on without the check that has this name.
-pub(super) fn skip_command(checker: &Checker, place: Place, name: &str) -> String {
-    // Without saved results, the earlier choices have to be repeated.
-    let earlier = checker.skipped.iter().filter(|_| checker.saved.is_none());
-    let names: Vec<String> = earlier.cloned().chain([name.replace(' ', "-")]).collect();
-    format!("{} ARGS=--skip={}", make_next(checker, place.step), names.join(","))
-}
-
-pub(super) fn section(place: Place) -> String {
-    format!("{}#{}", place.step.page, place.milestone.section)
-}
-
-/// Returns the command that checks the lab of `step` again.
-fn make_next(checker: &Checker, step: &Step) -> String {
-    match checker.saved {
-        Some(_) => "make next".to_owned(),
-        None => format!("make next LAB={}{}", step.lab().name, variables_for_make_command()),
+fn skip_row(checker: &Checker, place: Place, name: &str) -> Row {
+    let name = name.replace(' ', "-");
+    if checker.saved.is_some() {
+        return Label::Skip.row(format!("make next ARGS=--skip={name}"));
     }
-}
-
-/// Says how many results are saved ones.
-fn reuse_note(checker: &Checker) -> String {
-    match checker.reused_count {
-        0 => String::new(),
-        1 => "(1 test was not run again, because it has passed with this very code.)\n".to_owned(),
-        count => format!(
-            "({count} tests were not run again, because they have passed with this very code.)\n"
-        ),
-    }
-}
-
-/// Says whether the referee is off, in Raft's own lab.
-fn referee_note(checker: &Checker, step: &Step) -> String {
-    let note = checker.unchecked_note.as_ref().filter(|_| step.lab().solution == "raft");
-    note.map(|note| format!("\nnote: {}\n", note.trim_end())).unwrap_or_default()
-}
-
-/// Summarises a step that does not hold the learner back. If `is_deferred` is true, its official
-/// tests have not run with the present code.
-fn earlier_step(checker: &Checker, step: &'static Step, is_deferred: bool) -> String {
-    let all = milestones_of(step);
-    let mut facts = Vec::new();
-    for (milestone, number) in all.iter().zip(1_usize..) {
-        let state = match checker.mark_of(step, milestone) {
-            Mark::Reached => continue,
-            Mark::Unchecked => "not fully checked for this design",
-            Mark::Skipped => "open, because you skipped a check",
-        };
-        facts.push(format!("milestone {number} is {state}"));
-    }
-    if facts.is_empty() {
-        facts.extend(match (all.len(), is_deferred) {
-            (1, true) => None,
-            (1, false) => Some("the official tests pass".to_owned()),
-            (_, true) => Some("its quick checks pass".to_owned()),
-            (count, false) => Some(format!("all {count} milestones reached")),
-        });
-    }
-    let has_skips = checker.progress(step).is_some_and(|it| it.has_skipped_test());
-    let result = if has_skips { "passed or were skipped" } else { "passed" };
-    facts.extend(is_deferred.then(|| format!("the official tests {result} with earlier code")));
-    printed_line(&format!("Part {}, {}: {}", step.name, step.title, facts.join("; ")))
-}
-
-/// Wraps a paragraph into indented lines.
-pub(super) fn wrapped(paragraph: &str) -> String {
-    wrap(paragraph, "    ", "    ", TERMINAL_COLUMNS)
+    // Without saved results, the lab and the earlier choices have to be repeated.
+    let names = [&checker.skipped[..], &[name]].concat().join(",");
+    let (lab, variables) = (place.step.lab().name, variables_for_make_command());
+    Label::Skip.row(format!("make next LAB={lab}{variables} ARGS=--skip={names}"))
 }

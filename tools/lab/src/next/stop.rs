@@ -48,7 +48,10 @@ impl Stop {
                 failure.unwritten.is_some()
                     || (is_new && !is_about_new_function && !place.is_written())
             }
-            Cause::Run(unmet) => is_task(unmet, is_new),
+            // A task that was shown for the same code stays a task.
+            Cause::Run(unmet) => {
+                is_task(unmet, is_new, last.is_some() || !checker.new_ticks.is_empty())
+            }
         };
         let outcome = match (was_reached, is_task) {
             (true, _) => Outcome::Broken,
@@ -58,23 +61,30 @@ impl Stop {
         Self { place, cause, outcome, is_new, deferred: Vec::new() }
     }
 
-    /// Saves the attempt. A new milestone stays new until the code changes, so that the same code
-    /// gets the same screen.
+    /// Saves the attempt, so that the same code gets the same screen.
     pub(super) fn save(&self, checker: &Checker) {
-        let outcome = if self.is_new { Outcome::NotBegun } else { self.outcome };
         let Place { step, milestone, .. } = self.place;
-        checker.saved.iter().for_each(|saved| saved.save_attempt(step, milestone, outcome));
+        checker.saved.iter().for_each(|saved| saved.save_attempt(step, milestone, self.outcome));
+    }
+
+    /// Returns the milestone on which the learner works. That is a later one if the milestone that
+    /// fails has passed before.
+    pub(super) fn present(&self, checker: &Checker, steps: &[&'static Step]) -> Place {
+        let is_tried = |place: &Place| checker.last_attempt(*place).is_some();
+        let last = Place::all(steps).into_iter().rfind(is_tried);
+        let is_later = |last: &Place| last.order() > self.place.order();
+        last.filter(|last| self.outcome == Outcome::Broken && is_later(last)).unwrap_or(self.place)
     }
 }
 
 /// Returns whether a failed run shows no more than that its milestone has not been begun.
-fn is_task(unmet: &Unmet, is_new: bool) -> bool {
+fn is_task(unmet: &Unmet, is_new: bool, follows_tick: bool) -> bool {
     let Some(failure) = &unmet.run.record.failure else { return false };
-    // Code that only lacks the milestone's work gives wrong results, or none in time. In a guided
-    // lab it may also panic, because our design relies on the missing work.
+    // Code that only lacks the milestone's work gives wrong results, or none in time. It may also
+    // panic, but without a tick or our design, nothing suggests that the work is still missing.
     let is_expected = match failure.kind {
         FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit => true,
-        _ => unmet.place.is_guided(),
+        _ => follows_tick || unmet.place.is_guided(),
     };
     is_todo_panic(failure)
         || (is_new && is_expected && may_lack_code(unmet) && !unmet.place.is_written())
@@ -82,7 +92,7 @@ fn is_task(unmet: &Unmet, is_new: bool) -> bool {
 
 /// Returns whether the run can have failed only because the code of its milestone is missing.
 /// Missing code neither stops the virtual clock nor ends the process.
-pub(super) fn may_lack_code(unmet: &Unmet) -> bool {
+fn may_lack_code(unmet: &Unmet) -> bool {
     let record = &unmet.run.record;
     let is_possible = match record.failure.as_ref().map(|failure| failure.kind) {
         Some(FailureKind::Died) => false,
@@ -94,7 +104,7 @@ pub(super) fn may_lack_code(unmet: &Unmet) -> bool {
 
 /// Returns whether the run has broken a rule of an earlier milestone, or has failed after all rules
 /// of its step held.
-pub(super) fn is_in_earlier_work(unmet: &Unmet) -> bool {
+fn is_in_earlier_work(unmet: &Unmet) -> bool {
     (!unmet.requirement.subject.is_rule() && unmet.place.index > 0)
         || unmet.broken_rule().is_some_and(|(place, _)| place.order() < unmet.place.order())
 }

@@ -1,8 +1,11 @@
 //! The texts about the unit tests of a guided lab.
 
+use std::iter;
+
 use milestones::Function;
 use runner::{
-    output::{TERMINAL_COLUMNS, wrap},
+    output::{TERMINAL_COLUMNS, indented, wrap},
+    screen::{Label, Row},
     workspace,
 };
 use trace::truncate_with_ellipsis;
@@ -11,7 +14,7 @@ use super::{
     unit_runs::{NoResult, Panic},
     unit_tests::{UnitFailure, UnitTests},
 };
-use crate::explaining::source_functions::function_at;
+use crate::explaining::{failure, source_functions::function_at};
 
 /// The number of characters that are shown of an input, a value or a message.
 const FIELD_CHARS_MAX: usize = 200;
@@ -26,31 +29,58 @@ const LABELS: [(&str, &str); 5] = [
     ("expected: ", "expected"),
 ];
 
-/// Names the function that has failed a test, with the sentence that it breaks, the input, and the
-/// expected and the actual result. The text begins with `start`.
-pub(super) fn describe(start: &str, failure: &UnitFailure) -> String {
-    let UnitFailure { place, test, panic, .. } = failure;
+/// Returns the function that a failed test checks, and the other functions of the same milestone
+/// through which its result passes. Any of them may be wrong. Each comes with its location.
+pub(super) fn suspects(UnitFailure { place, test, .. }: &UnitFailure) -> Vec<(Function, String)> {
     let (root, lab) = (workspace::find_root().unwrap_or_default(), place.step.lab());
-    let Function { name, .. } = &test.functions[0];
-    let location = workspace::location_of(&root, lab, &test.functions[0]);
-    let location = location.map(|(file, line)| format!(" in {file}:{line}")).unwrap_or_default();
-    let heading = format!("{start}`{name}`{location} fails a unit test:");
-    let mut text = wrap(&heading, "", "", TERMINAL_COLUMNS);
-    text += &wrap(&test.sentence, "    ", "    ", TERMINAL_COLUMNS);
+    let is_suspect = |it: &&Function| {
+        it.is(&test.functions[0])
+            || place.is_new_function(it) && place.first_unwritten(&[**it]).is_none()
+    };
+    let describe = |function: &Function| {
+        let location = workspace::location_of(&root, lab, function);
+        let location = location.map(|(file, line)| format!(" in {file}:{line}"));
+        (*function, format!("`{}`{}", function.name, location.unwrap_or_default()))
+    };
+    test.functions.iter().filter(is_suspect).map(describe).collect()
+}
+
+/// Shows the functions that have failed a test, the input, the expected and the actual result, and
+/// the last lines that the learner's code has printed.
+pub(super) fn evidence(failure: &UnitFailure) -> String {
+    let UnitFailure { place, test, panic, .. } = failure;
+    let (suspects, names): (Vec<_>, Vec<_>) = suspects(failure).into_iter().unzip();
+    let labels = ["function"].into_iter().chain(iter::repeat("or"));
+    let mut text: String = labels.zip(&names).map(|(label, name)| field(label, name)).collect();
     text.extend((!panic.input.is_empty()).then(|| field("input", &panic.input)));
     text += &result(failure);
     // Leave out the functions that the learner has not written, which cannot have the slip.
-    let written = test.functions[1..].iter().filter(|it| place.first_unwritten(&[**it]).is_none());
-    let others: Vec<_> = written.map(|it| format!("`{}`", it.name)).collect();
+    let is_other =
+        |it: &&Function| !suspects.contains(it) && place.first_unwritten(&[**it]).is_none();
+    let others = test.functions.iter().filter(is_other);
+    let others: Vec<_> = others.map(|it| format!("`{}`", it.name)).collect();
     text.extend((!others.is_empty()).then(|| field("also uses", &others.join(", "))));
+    let last = &panic.prints[panic.prints.len().saturating_sub(LINES_MAX)..];
+    let columns = TERMINAL_COLUMNS - field("printed", "").len();
+    text.extend(last.iter().map(|line| field("printed", &truncate_with_ellipsis(line, columns))));
     text
 }
 
-/// Shows the last lines that the learner's code has printed during the failed test.
-pub(super) fn last_prints(Panic { prints, .. }: &Panic) -> String {
-    let last = &prints[prints.len().saturating_sub(LINES_MAX)..];
-    let columns = TERMINAL_COLUMNS - field("printed", "").len();
-    last.iter().map(|line| field("printed", &truncate_with_ellipsis(line, columns))).collect()
+/// Writes everything about a failed test to a file, followed by `skip`. Returns the row that names
+/// the file.
+pub(super) fn save_report(tests: &UnitTests, failure: &UnitFailure, skip: &Row) -> Option<Row> {
+    let UnitFailure { place, file, test, panic, .. } = failure;
+    let lines = [
+        format!("{}\n{}", test.sentence, evidence(failure)),
+        format!("test: {}:{}", file.display(), test.line),
+        format!("panic at {}:{}: {}", panic.file, panic.line, panic.message),
+        format!("prints:\n{}", indented(&panic.prints.join("\n"), 2)),
+        format!("replay: {} {}\n{skip}", tests.command(), test.name),
+    ];
+    let lines = lines.map(|text| indented(&text, 4)).concat();
+    let name = format!("{}-unit-test", place.step.lab().solution);
+    let file = failure::save_report(&name, &format!("--- FAIL: {}\n{lines}", test.name))?;
+    Some(failure::more_row(&file, "the test, how to run or skip it"))
 }
 
 /// Shows the values of a failed assertion, or else where and why the code has panicked.
@@ -79,16 +109,15 @@ fn field(label: &str, value: &str) -> String {
     wrap(&value, &label, &" ".repeat(label.len()), TERMINAL_COLUMNS)
 }
 
-/// Returns one line if the tests have given no result.
-pub(super) fn note(tests: &UnitTests) -> String {
+/// Returns a note if the tests have given no result.
+pub(super) fn note(tests: &UnitTests) -> Option<Row> {
     let named = |name: &str| {
         if name.is_empty() { "a unit test".into() } else { format!("the unit test `{name}`") }
     };
-    let problem = match tests.problem() {
-        None => return String::new(),
-        Some(NoResult::CompileError) => format!("`{}` does not compile", tests.command()),
-        Some(NoResult::Crashed(name)) => named(name) + " crashes",
-        Some(NoResult::Hangs(name)) => named(name) + " hangs",
+    let problem = match tests.problem()? {
+        NoResult::CompileError => format!("`{}` does not compile", tests.command()),
+        NoResult::Crashed(name) => named(name) + " crashes",
+        NoResult::Hangs(name) => named(name) + " hangs",
     };
-    format!("note: {problem}, so only the simulation decides\n")
+    Some(Label::Note.row(format!("{problem}, so only the simulation decides")))
 }

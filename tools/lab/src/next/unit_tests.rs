@@ -7,7 +7,10 @@ use std::{
 
 use milestones::{Function, UnitTest};
 use run_protocol::{course::Lab, shell::variables_for_make_command};
-use runner::workspace::{self, Unwritten};
+use runner::{
+    build::command_for_tests_of_lab,
+    workspace::{self, Unwritten},
+};
 
 use super::{
     requirements::Place,
@@ -81,7 +84,7 @@ impl UnitTests {
 
     /// Returns the command with which the learner can run the tests.
     pub(super) fn command(&self) -> String {
-        format!("cargo test -p {} {}", self.lab.solution, self.target)
+        command_for_tests_of_lab(&self.root, self.lab, &self.target)
     }
 
     /// Returns why the tests have stopped deciding anything, if they have.

@@ -22,7 +22,7 @@ static IS_ON_LAST_SCREEN: AtomicBool = AtomicBool::new(false);
 
 /// Records a run's note, unless there already is one.
 pub(crate) fn record(note: String) {
-    if NOTE.set(format!("note: {note}\n")).is_ok() {
+    if NOTE.set(note).is_ok() {
         // If no thread can be started, the last screen still shows the note.
         thread::Builder::new().spawn(print_early).ok();
     }
@@ -40,12 +40,12 @@ fn print_early() {
         if Term::stderr().is_term() {
             Term::stderr().clear_line().ok();
         }
-        print_note(note.trim_end());
+        print_note(&format!("note: {note}"));
     }
 }
 
-/// Returns the line for the last screen, or an empty string if no call has blocked.
-pub(crate) fn note_for_last_screen() -> &'static str {
+/// Returns the note for the last screen, or `None` if no call has blocked.
+pub(crate) fn note_for_last_screen() -> Option<&'static str> {
     IS_ON_LAST_SCREEN.store(true, Ordering::Relaxed);
-    NOTE.get().map_or("", String::as_str)
+    NOTE.get().map(String::as_str)
 }

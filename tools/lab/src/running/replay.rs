@@ -98,9 +98,9 @@ pub(crate) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool 
     has_network && has_random_faults && is_quick
 }
 
-/// Returns the command that explains the test, if it is one of the course's.
+/// Returns the command that explains the test, if it has a hint.
 pub(crate) fn hint_command(case: &TestCase) -> Option<String> {
-    hints::has_hint(case).then(|| format!("make hint TEST={}", hints::unique_pattern(case)))
+    hints::pattern_of_hint(case).map(|pattern| format!("make hint TEST={pattern}"))
 }
 
 /// Repeats a failed run with tracing, which is too expensive to be always on.

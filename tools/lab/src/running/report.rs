@@ -245,7 +245,8 @@ impl Totals {
 
     /// Returns those of the closing lines that follow the explanation of a failure.
     pub(crate) fn final_counts(&self) -> String {
-        let mut text = blocking_call::note_for_last_screen().to_owned();
+        let note = blocking_call::note_for_last_screen();
+        let mut text = note.map(|note| format!("note: {note}\n")).unwrap_or_default();
         if self.finished_or_left_out_count() < self.planned {
             let why = if self.interrupted.is_some() {
                 "interrupted"

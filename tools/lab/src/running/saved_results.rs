@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use milestones::Milestone;
-use progress::{Attempt, Build, CodeVersion, FailingRun, Outcome, StepProgress, TestRecord};
+use progress::{
+    Attempt, Build, CodeVersion, FailingRun, LatestCheck, Outcome, StepProgress, TestRecord,
+};
 use run_protocol::{
     Clock, TestCase,
     course::{Lab, Step},
@@ -126,6 +128,17 @@ impl SavedResults {
         if let Some(code) = self.code() {
             Attempt { outcome, code }.save(&self.root, step, milestone).ok();
         }
+    }
+
+    /// Saves the check at which `lab next` stops, and returns how often in a row it has failed.
+    pub(crate) fn save_latest_check(&self, name: &str, hint: &str) -> u32 {
+        self.code()
+            .and_then(|code| LatestCheck::save(&self.root, name, hint, code).ok())
+            .unwrap_or(1)
+    }
+
+    pub(crate) fn clear_latest_check(&self) {
+        LatestCheck::clear(&self.root).ok();
     }
 
     pub(crate) fn set_skipped(&self, step: &Step, id: &str, is_skipped: bool) {

@@ -165,7 +165,7 @@ async fn run(plan: Plan) -> io::Result<Result<FinishedScenario, u8>> {
     };
     tokio::select! {
         outcome = execute_job(&session, &job, None) => {
-            let report = failure::build_and_save_report(&job, &outcome).screen();
+            let report = failure::build_and_save_report(&job, &outcome).with_heading();
             Ok(Ok(FinishedScenario { outcome, report, seed: job.seed }))
         }
         code = signals.next() => Ok(Err(code)),

@@ -143,6 +143,6 @@ fn a_part_in_which_every_test_fails_prints_at_most_120_lines() {
         &printed,
         &["runs: 0 passed, ", "  failed: ", "to explain another failure, run it alone: make "],
     );
-    assert_eq!(printed.matches("    full report: ").count(), 1, "{printed}");
+    assert_eq!(printed.matches("\nmore: ").count(), 1, "{printed}");
     assert!(printed.lines().count() <= 120, "{printed}");
 }

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
+use test_support::{
+    LabRunner, assert_contains_all, output_to_string, report_file, run_lab_expecting_code,
+};
 
 /// Returns the lines of `lab`'s output that a terminal of 80 × 24 still shows completely, after
 /// `make` has reported the exit status and the shell has printed its prompt.
@@ -17,8 +19,7 @@ pub(crate) fn last_screen(printed: &str) -> String {
 
 /// Returns the full report that `printed` names.
 pub(crate) fn full_report(printed: &str) -> String {
-    let file = printed.lines().find_map(|line| line.trim().strip_prefix("full report: "));
-    fs::read_to_string(file.expect("the report names its file")).expect("the file can be read")
+    fs::read_to_string(report_file(printed)).expect("the file can be read")
 }
 
 /// Runs a test that must fail, and returns the output.

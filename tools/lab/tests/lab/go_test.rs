@@ -9,14 +9,14 @@ use std::{
 use regex_lite::{Regex, escape};
 use test_support::{LabRunner, run_lab_expecting_code};
 
-/// Panics unless `printed` matches `shown`, in which `#` stands for a number, `*` for a path, and
-/// a line `…` for any indented lines.
+/// Panics unless `printed` matches `shown`, in which `#` stands for a number, `*` for a path with any
+/// remark, and a line `…` for any indented lines.
 #[track_caller]
 fn assert_matches_template(printed: &str, shown: &str) {
     let pattern = escape(shown)
         .replace("…\n", "(?:    .*\n)+")
         .replace(r"\#", r" *[\d.]+")
-        .replace(r"\*", r"\S+");
+        .replace(r"\*", r"\S+(?:  \(.*\))?");
     let pattern = Regex::new(&format!("^{pattern}$")).expect("a regular expression");
     assert!(pattern.is_match(printed), "expected:\n{shown}\nprinted:\n{printed}");
 }
@@ -64,8 +64,10 @@ FAIL\t6.824/raft\t#s
 look at this failure first: TestFixtureIndex2B
     tests/suites/raft-tests/src/fixtures/messages.rs:#: got index 1 but expected 5
 …
-    full report: *
-    replay: make test-2B TEST=TestFixtureIndex2B SEED=7
+
+replay: make test-2B TEST=TestFixtureIndex2B SEED=7
+try:    make logs FILE=* ARGS=--first-bad
+more:   *
 wall # s
 runs: 1 passed, 1 failed
 ";
@@ -108,6 +110,10 @@ seed 7 (virtual clock; replay with SEED=7)
 Test (2B): an index that is not the next one ...
     *: got index 1 but expected 5
 …
+
+replay: make test-2B TEST=TestFixtureIndex2B SEED=7
+try:    make logs FILE=* ARGS=--first-bad
+more:   *
 --- FAIL: TestFixtureIndex2B (#s)
 FAIL
 exit status 1

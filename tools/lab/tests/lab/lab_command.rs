@@ -16,6 +16,8 @@ use test_support::{
     run_lab_expecting_refusal,
 };
 
+use crate::failure_messages::full_report;
+
 /// The time limit for any wait. It is generous, because other tests keep the machine busy.
 const WAIT_TIME_LIMIT: Duration = Duration::from_secs(30);
 
@@ -61,7 +63,7 @@ fn figure_2_is_printed_and_written_as_a_page() {
 #[test]
 fn a_failure_exits_with_1_and_prints_its_location_and_replay_command() {
     let text = run_lab_expecting_code(1, &["test", "TestFixtureCheck", "--seed", "42"]);
-    let replay = "    replay: make test-sim TEST=TestFixtureCheck SEED=42\n";
+    let replay = "\nreplay: make test-sim TEST=TestFixtureCheck SEED=42\n";
     assert_contains_all(
         &text,
         &[
@@ -125,7 +127,7 @@ fn the_replay_command_repeats_the_make_variables() {
 fn an_early_exit_never_counts_as_a_pass() {
     for fixture in ["TestFixtureExit0", "TestFixtureAbort"] {
         let text = run_lab_expecting_code(1, &["test", fixture]);
-        assert_contains_all(&text, &["--- FAIL: ", "kind: died", "SEED="]);
+        assert_contains_all(&text, &["--- FAIL: ", "The process dies", "SEED="]);
     }
 }
 
@@ -134,7 +136,7 @@ fn a_panic_in_any_task_fails_the_run() {
     for fixture in ["TestFixturePanic", "TestFixtureTaskPanic"] {
         assert_contains_all(
             &run_lab_expecting_code(1, &["test", fixture]),
-            &["--- FAIL: ", "kind: panic"],
+            &["--- FAIL: ", "The code panics"],
         );
     }
 }
@@ -150,9 +152,9 @@ fn an_endless_wait_fails_in_virtual_time() {
 #[test]
 fn blocking_or_looping_code_is_stopped() {
     for fixture in ["TestFixtureSpin", "TestFixtureDeadlock"] {
-        let debug = format!("    next: make debug TEST=sim/{fixture} SEED=5\n");
+        let debug = format!("\ntry:    make debug TEST=sim/{fixture} SEED=5\n");
         let text = run_lab_expecting_code(1, &["test", fixture, "--timeout", "1", "--seed", "5"]);
-        assert_contains_all(&text, &["--- FAIL: ", "kind: hang", &debug]);
+        assert_contains_all(&text, &["--- FAIL: ", "The code hangs", &debug]);
     }
 }
 
@@ -276,6 +278,7 @@ fn a_trace_is_written_in_json_lines_format() {
 fn a_failed_run_saves_its_trace_and_prints_the_path() {
     let lab = LabRunner::new();
     let text = output_to_string(&lab.run(&["test", "TestFixtureCheck", "--seed", "3"]).stdout);
+    let text = full_report(&text);
     let named = text.lines().find_map(|line| line.trim().strip_prefix("events: "));
     let file = Path::new(named.unwrap_or_else(|| panic!("no file is named in:\n{text}")));
     assert!(lab.folder.path().join(file).is_file(), "{}", file.display());
@@ -361,7 +364,7 @@ fn repeated_runs_print_a_summary_table() {
         &["\n12 of 24 failed: failure rate below 69 % with 95 % confidence\n"],
     );
     assert_eq!(
-        text.matches("\n    replay: ").count(),
+        text.matches("\nreplay: ").count(),
         10,
         "the first ten failures are printed in full"
     );

@@ -157,6 +157,37 @@ fn the_event_that_violates_a_figure_2_rule_is_marked() {
     );
 }
 
+/// The fields decide, so the wording of the referee's message does not matter.
+#[test]
+fn the_accused_server_is_marked_at_the_time_of_the_accusation() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let events = [(1000, 1), (1000, 2), (9000, 1)]
+        .map(|(t, server)| event_line(t, server, 1, "TIMER", "election timeout", ""));
+    let failure = r#"{"t":5000000,"topic":"TEST","event":"failure","why":"no leader","suspect":"1","accusation":"too late","accused_at":1000}"#;
+    let lines = [TRACE_HEADER, &events[0], &events[1], &events[2], failure];
+    let file = write_trace_file(folder.path(), "bad.jsonl", &lines);
+    let text = stdout(&run_lab_logs(&[&file, "--first-bad"]));
+    assert!(text.contains(">>> too late (line 2)"), "{text}");
+}
+
+/// The test removes from a real trace what a Raft without `status()` does not report.
+#[test]
+fn the_topics_of_servers_without_a_status_show_their_messages() {
+    let lab = test_support::LabRunner::new();
+    assert!(
+        lab.run(&["test", "TestBasicAgree2B", "--seed=1", "--trace=all.jsonl"]).status.success()
+    );
+    let all = std::fs::read_to_string(lab.folder.path().join("all.jsonl")).expect("it is written");
+    let lines: Vec<_> = all.lines().filter(|line| !line.contains("\"commit\":")).collect();
+    let file = write_trace_file(lab.folder.path(), "messages.jsonl", &lines);
+    let shown = |option: &str| stdout(&run_lab_logs(&[&file, "--list", option]));
+    let votes = shown("--topic=VOTE,LEADER");
+    assert!(votes.contains("vote_granted=true") && !votes.contains("append_entries"), "{votes}");
+    let entry = shown("--index=2");
+    assert!(entry.contains("entries[1 item]") && entry.contains("COMMIT announced"), "{entry}");
+    assert!(!entry.contains("request_vote") && shown("--term=1").contains("request_vote"));
+}
+
 #[test]
 fn diff_shows_where_two_traces_first_differ() {
     let folder = tempfile::tempdir().expect("a folder can be made");

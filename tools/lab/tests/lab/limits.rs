@@ -13,6 +13,8 @@ use std::{
 use nix::unistd::geteuid;
 use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
+use crate::failure_messages::full_report;
+
 /// The UID of an unprivileged user without any processes. It is needed because the process limit
 /// does not apply to root.
 const UNPRIVILEGED_UID: &str = "64117";
@@ -25,12 +27,10 @@ fn a_message_storm_is_reported_with_its_sender_and_request_type() {
     assert_eq!(output.status.code(), Some(1), "{printed}");
     let whose =
         "20000 requests within one millisecond, 90 % of them `string` requests from server 2";
-    assert_contains_all(
-        &printed,
-        &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"],
-    );
+    assert_contains_all(&printed, &[&format!("    a storm of messages: {whose}\n")]);
     // This failure is deterministic, so its trace is saved and shows the same cause.
-    let file = printed
+    let report = full_report(&printed);
+    let file = report
         .lines()
         .find_map(|line| line.trim().strip_prefix("events: "))
         .expect("its events are kept");
@@ -59,7 +59,7 @@ fn a_busy_loop_is_distinguished_from_a_blocking_call() {
     ] {
         assert_contains_all(
             &run_lab_expecting_code(1, &["test", fixture, "--timeout", "1"]),
-            &[why, "kind: hang"],
+            &[why, "The code hangs"],
         );
     }
 }
@@ -103,7 +103,6 @@ fn slow_code_is_not_reported_as_an_endless_loop() {
             " operations, in 0.",
             " s of virtual time",
             "    the test's thread was most often at tests/suites/ground-suite/src/sim/fixtures.rs:",
-            "kind: too slow",
         ],
     );
     assert!(!printed.contains("endless") && !printed.contains("NOT DETERMINISTIC"), "{printed}");
@@ -121,12 +120,9 @@ fn the_speed_test_counts_cpu_work_on_the_virtual_clock() {
         run_lab_expecting_code(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
     assert_contains_all(
         &printed,
-        &[
-            "Operations completed too slowly: 20 operations used 1",
-            "ms/op > 33.333333ms/op",
-            "kind: too slow",
-        ],
+        &["Operations completed too slowly: 20 operations used 1", "ms/op > 33.333333ms/op"],
     );
+    assert_contains_all(&full_report(&printed), &["kind: too slow"]);
 }
 
 /// The linearizability checker may run much longer than the time after which a busy task counts as

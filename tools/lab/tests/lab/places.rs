@@ -183,10 +183,8 @@ fn the_full_backtrace_is_printed_on_request() {
     );
     // `RUST_BACKTRACE=1` must not print the whole stack, because many users always have it set.
     let (usual, without) = (run("1"), run("0"));
-    assert_contains_all(
-        &usual,
-        &["    called from ", "    to see the whole stack, set RUST_BACKTRACE=full\n"],
-    );
+    assert_contains_all(&usual, &["    called from "]);
+    assert_contains_all(&full_report(&usual), &["whole stack: RUST_BACKTRACE=full make test-sim "]);
     assert!(usual.lines().nth(2).is_some_and(|line| line.starts_with("--- FAIL")), "{usual}");
     assert!(!usual.contains("panicking.rs") && !without.contains("stack"), "{usual}{without}");
 }

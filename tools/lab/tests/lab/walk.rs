@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use test_support::{assert_contains_all, output_to_string};
+use test_support::{assert_contains_all, output_to_string, report_file};
 
 /// Returns the folder in which students run commands.
 fn workspace() -> PathBuf {
@@ -71,13 +71,12 @@ fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
     assert!(!passed, "{again}");
     assert_contains_all(&again, first);
     // 3. The saved trace shows the first wrong event.
-    if let Some(events) = value_of_report_line(&report, "events") {
+    let full = std::fs::read_to_string(workspace().join(report_file(&report))).expect("it exists");
+    if let Some(events) = value_of_report_line(&full, "events") {
         // Ignore the exit status, which is 1 when `--first-bad` finds a wrong event.
         let (_, printed) = run_shell_command(&format!("make logs FILE={events} ARGS=--first-bad"));
         assert_contains_all(&printed, &[">>> "]);
         read += &printed;
-        let full = value_of_report_line(&report, "full report").expect("a failure has one");
-        let full = std::fs::read_to_string(workspace().join(full)).expect("it has been written");
         let view = value_of_report_line(&full, "diagram").expect("it leads to the picture");
         assert_eq!(view, format!("make view FILE={events}"));
         let (drawn, printed) = run_shell_command(view);
@@ -86,9 +85,7 @@ fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
     assert_contains_all(&read, cause);
     // A debugger would wait for input, so only check with `--dry-run` that make accepts the
     // command.
-    if let Some(debug) =
-        value_of_report_line(&report, "next").filter(|next| next.starts_with("make debug"))
-    {
+    if let Some(debug) = value_of_report_line(&full, "debug") {
         let (_, printed) =
             run_shell_command(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
         assert_contains_all(&printed, &["debug", test]);
@@ -124,7 +121,7 @@ fn suggested_commands_reveal_a_panic_in_a_task() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureTaskPanic",
-        first: &["kind: panic", "unknown service string"],
+        first: &["The code panics", "unknown service string"],
         cause: &["tests/suites/ground-suite/src/sim/fixtures.rs:"],
     });
 }
@@ -144,7 +141,7 @@ fn suggested_commands_reveal_a_wait_that_never_ends() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureHang",
-        first: &["every task is waiting, and nothing can wake any of them", "kind: deadlock"],
+        first: &["every task is waiting, and nothing can wake any of them", "The code hangs"],
         cause: &[
             "waiting for an event that never comes at tests/suites/ground-suite/src/sim/fixtures.rs:",
         ],
@@ -156,7 +153,7 @@ fn suggested_commands_reveal_a_lock_that_is_taken_twice() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureDeadlock",
-        first: &["kind: hang", "taking a lock twice"],
+        first: &["The code hangs", "taking a lock twice"],
         cause: &["the test's thread was at tests/suites/ground-suite/src/sim/fixtures.rs:"],
     });
 }
@@ -166,7 +163,7 @@ fn suggested_commands_reveal_an_endless_loop() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureSpin",
-        first: &["kind: hang", "counting to infinity"],
+        first: &["The code hangs", "counting to infinity"],
         cause: &["the test's thread was at tests/suites/ground-suite/src/sim/fixtures.rs:"],
     });
 }
@@ -192,7 +189,7 @@ fn the_report_explains_why_a_test_exceeds_two_minutes() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "3A",
         test: "TestFixtureNoMajority3A",
-        first: &["test took longer than 120 seconds", "kind: time limit"],
+        first: &["test took longer than 120 seconds"],
         cause: &["elections without a winner", "entries appended by 3, none committed"],
     });
 }
@@ -202,10 +199,7 @@ fn suggested_commands_reveal_the_sender_of_a_message_storm() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureStorm",
-        first: &[
-            "a storm of messages: 20000 requests within one millisecond",
-            "kind: storm of messages",
-        ],
+        first: &["a storm of messages: 20000 requests within one millisecond"],
         cause: &[
             "90 % of them `string` requests from server 2",
             "the last of these requests was sent at tests/suites/ground-suite/src/sim/fixtures.rs:",
@@ -218,7 +212,7 @@ fn suggested_commands_reveal_code_that_is_too_slow() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureWork",
-        first: &["too slow: 4 s of CPU time for ", "kind: too slow"],
+        first: &["too slow: 4 s of CPU time for ", "too slow: "],
         cause: &[
             "the test's thread was most often at tests/suites/ground-suite/src/sim/fixtures.rs:",
         ],

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use milestones::{Guide, list_by_file};
+use milestones::{Guide, list_by_file, milestones_of};
 use run_protocol::course::Step;
 use staff::handout::{Handout, HandoutScope, Lab};
 use test_support::output_to_string;
@@ -31,11 +31,11 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
         println!("--- before milestone {number} of {}:\n{screen}", step.name);
         let (part, state) = (
             format!("Part {}, {}:\n", step.name, step.title),
-            format!("Milestone {number} is next."),
+            format!("\n{}.{number} {}\ntask: ", step.name, milestones_of(step)[number - 1].title),
         );
         let functions = format!("write:  {}", list_by_file(&guide.writes[..1], ""));
         if ![part, state, functions].iter().all(|text| screen.contains(text))
-            || screen.contains("only the simulation decides")
+            || screen.contains("\nnote: ")
         {
             let errors = output_to_string(&output.stderr);
             faults.push(format!("milestone {number} of {} is not next\n{errors}", step.name));

@@ -237,6 +237,6 @@ pub(super) fn start_courses_without_guidance(workspace: &Workspace) {
         }
         workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
         let task = run_make(workspace, 0, &["next", &format!("LAB={}", raft.label())]);
-        assert_contains_all(&task, &["Milestone 1 is next."]);
+        assert_contains_all(&task, &["  [>] 1. ", "\ntask: "]);
     }
 }

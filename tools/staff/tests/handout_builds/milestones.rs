@@ -24,9 +24,9 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     let step = lab.course_table_entry().steps().next().expect("every lab has a step");
     let first = &milestones_of(step)[0];
     let (task, section) = (make_next(workspace, lab, 0, &[]), format!("#{}", first.section));
-    assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
+    assert_contains_all(&task, &[&format!("{}\ntask: ", first.title), step.page, &section]);
     let again = make_next(workspace, lab, 0, &[]);
-    assert!(again.contains("Milestone 1 is next.") && !again.contains("--skip="), "{again}");
+    assert!(again.contains("\ntask: ") && !again.contains("--skip="), "{again}");
     if lab == Lab::MAPREDUCE {
         assert_readme_shows(workspace, &task);
     }
@@ -53,7 +53,7 @@ pub(super) fn check_failed_attempt(workspace: &Workspace, lab: Lab) {
     edit_library(workspace, lab, |text| text + MISTAKES);
     let warning = format!("compiler warning: {}/src/lib.rs:", lab.folder());
     let screen = make_next(workspace, lab, 2, &[]);
-    assert_contains_all(&screen, &["not reached yet", "replay: make ", &warning, "`.await`"]);
+    assert_contains_all(&screen, &["\nhint:   make hint ", "replay: make ", &warning, "`.await`"]);
     let step = lab.course_table_entry().steps().next().expect("every lab has a step");
     let watched = check_watch(workspace, step.name, "SEED=1");
     assert_contains_all(

@@ -4,7 +4,7 @@
 //! over the empty one, turns on three violations of rules, and runs the commands that the report
 //! suggests.
 
-use test_support::output_to_string;
+use test_support::{output_to_string, report_file};
 
 use crate::{
     play::{copy_solution_into_handout, read},
@@ -58,8 +58,7 @@ pub(super) fn check_planted_bugs(workspace: &Workspace) {
             printed
         };
         let report = says(&format!("make test-4B TEST={test} SEED=1"), cause);
-        let file = report.lines().find_map(|line| line.trim().strip_prefix("full report: "));
-        let report = read(&workspace.folder.join(file.expect("the report names its file")));
+        let report = read(&workspace.folder.join(report_file(&report)));
         let named = |tool: &str| {
             let line =
                 report.lines().find_map(|line| line.trim().strip_prefix(tool)?.strip_prefix(": "));

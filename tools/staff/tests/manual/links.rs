@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use milestones::milestones_of;
+use milestones::{milestones_of, questions_of};
 use run_protocol::course::STEPS;
 use serde_json::{Value, json};
 use staff::handout::{anchors, resolve_link_target};
@@ -55,9 +55,9 @@ fn every_milestone_has_a_section_on_the_page_of_its_step() {
     for step in &STEPS {
         let anchors = anchors(&read_page(step.page).text);
         assert!(!milestones_of(step).is_empty(), "step {} has no milestones", step.name);
-        for milestone in milestones_of(step) {
-            let count = anchors.iter().filter(|anchor| *anchor == milestone.section).count();
-            assert_eq!(count, 1, "headings for {}#{}", step.page, milestone.section);
+        for section in milestones_of(step).iter().map(|it| it.section).chain(questions_of(step)) {
+            let count = anchors.iter().filter(|anchor| *anchor == section).count();
+            assert_eq!(count, 1, "headings for {}#{section}", step.page);
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use test_support::assert_contains_all;
+use test_support::{assert_contains_all, unwrapped};
 
 use crate::{Solution, actor_stack, workspace};
 
@@ -49,20 +49,12 @@ fn an_applying_task_that_ends_is_shown_instead_of_the_tasks_of_raft() {
 }
 
 #[test]
-fn the_failure_in_the_readme_and_in_the_page_on_debugging_is_real() {
+fn the_screen_in_the_page_on_debugging_is_real() {
     let raft = Solution::with_mistakes("votes-count-in-their-term");
-    let trace = "target/vote-of-old-term.jsonl";
-    let printed = [
-        raft.assert_make_fails("next LAB=2 ARGS=--milestone=ignore-old-messages SEED=1"),
-        raft.assert_make_fails(&format!("test-2A TEST=TestVoteOfOldTerm2A SEED=1 TRACE={trace}")),
-        raft.assert_make_passes(&format!("logs FILE={trace} ARGS=--list")),
-    ];
-    for (page, index) in
-        [("README.md", 2), ("docs/src/debugging.md", 1), ("docs/src/debugging.md", 2)]
-    {
-        let text = fs::read_to_string(workspace().join(page)).expect("the page exists");
-        let block = text.split("```text\n").nth(index).and_then(|rest| rest.split("```").next());
-        let pieces = block.expect("the page has this block").split(['\n', '…']).map(str::trim);
-        assert_contains_all(&printed.concat(), &pieces.collect::<Vec<_>>());
-    }
+    let printed = raft.assert_make_fails("next LAB=2 ARGS=--milestone=ignore-old-messages SEED=1");
+    let text = fs::read_to_string(workspace().join("docs/src/debugging.md")).expect("it exists");
+    let block = text.split("```text\n").nth(1).and_then(|rest| rest.split("```").next());
+    let pieces = block.expect("the page has this block").split(['\n', '…']).map(unwrapped);
+    let pieces: Vec<_> = pieces.collect();
+    assert_contains_all(&unwrapped(&printed), &Vec::from_iter(pieces.iter().map(String::as_str)));
 }

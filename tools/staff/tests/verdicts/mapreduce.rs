@@ -134,7 +134,7 @@ fn a_screen_shows_the_timeline_with_its_rpcs() {
         "worker 1: RPC { finished: None, heartbeat: None } → Map { file: \"../input-0\"",
         "worker 1: APP map(\"../input-0\")",
         "coordinator: PROC exits (exit status: 0)",
-        "timeline: make logs FILE=",
+        "try:    make logs FILE=",
         "run again: make test-1 TEST=",
     ];
     assert_contains_all(&screen, &events);

@@ -10,7 +10,9 @@ use std::{collections::BTreeSet, env, fs, path::Path, process::Command, sync::Mu
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use regex_lite::Regex;
 use run_protocol::course::{self, LABS, Lab, Step};
-use test_support::{assert_contains_all, includes_repetitions, one_of_each_kind, output_to_string};
+use test_support::{
+    assert_contains_all, includes_repetitions, one_of_each_kind, output_to_string, unwrapped,
+};
 
 use crate::{build_lab_program, classic_crates, mapreduce, patch_file, workspace};
 
@@ -66,9 +68,9 @@ impl Trial {
         let Self { step, milestone, violation, seed } = self;
         let (mistake, code, expected) = match violation {
             Some((name, rule)) if rule.purpose == Purpose::Advice => {
-                (&name[..], 0, format!("The advice `{}` is not followed", rule.id))
+                (&name[..], 0, format!("advice: {}", rule.statement))
             }
-            Some((name, rule)) => (&name[..], 1, format!("The rule `{}` is broken", rule.id)),
+            Some((name, rule)) => (&name[..], 1, format!("broken: {}", rule.statement)),
             None => ("", 0, format!("passed  {}  {}", step.name, milestone.title)),
         };
         if milestone.rules.iter().any(|rule| rule.id == "mr-same-file-system")
@@ -80,8 +82,10 @@ impl Trial {
         let (year, anchor) = (step.lab().edition.year(), milestone.section);
         let arguments = format!("{year}-{} --milestone {anchor} --seed {seed}", step.name);
         let (status, screen) = next(program, &arguments, ("MISTAKE", mistake));
-        let has_false_advice = violation.is_none() && screen.contains("The advice `");
-        let is_right = status == Some(code) && screen.contains(&expected) && !has_false_advice;
+        let has_false_advice = violation.is_none() && screen.contains("advice: ");
+        let is_right = status == Some(code)
+            && unwrapped(&screen).contains(&unwrapped(&expected))
+            && !has_false_advice;
         let solution =
             violation.as_ref().map_or("correct code".into(), |_| format!("MISTAKE={mistake}"));
         let report = format!("--- {}, {solution}, seed {seed}:\n{screen}", step.name);
@@ -214,8 +218,8 @@ fn a_raft_that_sends_only_with_heartbeats_breaks_only_the_rule_for_the_next_lab(
         let step = lab.steps().nth(1).expect("the second step is about the log");
         let year = lab.edition.year();
         let (_, screen) = check(format!("{year}-{} --milestone the-official-tests", step.name));
-        let verdict = format!("is broken. Only the official tests of {next_lab} demand it");
-        assert_contains_all(&screen, &[&verdict, "--skip=quick-commit"]);
+        let verdict = format!("Only the official tests of {next_lab} demand it");
+        assert_contains_all(&unwrapped(&screen), &[&verdict, "--skip=quick-commit"]);
         if includes_repetitions() {
             let (_, screen) = check(format!("{} --skip quick-commit --seed 1", lab.name));
             assert_contains_all(&screen, &["because you skipped", "snapshots: all 5 milestones"]);

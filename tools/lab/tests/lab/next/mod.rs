@@ -5,16 +5,11 @@ mod saved_results;
 mod stand_in;
 mod unit_tests;
 
-use progress::{Mark, Standing, checklist};
-use test_support::assert_contains_all;
+use progress::{LatestCheck, Mark, Standing, checklist};
+use test_support::{assert_contains_all, unwrapped};
 
 use self::stand_in::{RAFT, Workspace, rule_of_milestone, source};
 use crate::failure_messages::last_screen;
-
-/// Joins the lines that a screen has wrapped.
-fn unwrapped(screen: &str) -> String {
-    screen.split_whitespace().collect::<Vec<_>>().join(" ")
-}
 
 #[test]
 fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
@@ -30,15 +25,12 @@ fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
     assert_contains_all(
         &unwrapped(&screen),
         &[
-            "Milestone 2 has passed before, but fails now.",
-            &format!("The rule `{}` is broken.", rule.id),
-            rule.statement,
+            &format!("broken: {} note: This is a check of 2A.2, which has passed", rule.statement),
             "The request was late. An entry was lost.",
-            &format!("replay: make test-2A TEST={test} SEED=13 to skip "),
-            &format!(".md#{} Milestone 2 of part 2A has passed before", milestone.section),
-            "then: make next",
+            &format!(".md#{} replay: make test-2A TEST={test} SEED=13 hint: ", milestone.section),
         ],
     );
+    assert_contains_all(&workspace.full_report(&screen), &[rule.id, "skip:   make next ARGS="]);
 }
 
 #[test]
@@ -105,7 +97,7 @@ fn advice_is_still_shown_when_its_part_is_finished() {
     workspace.edit(RAFT, &(ignored + &source("*2B:*", "todo")));
     assert_contains_all(
         &workspace.expect(0, "next 2"),
-        &["milestones reached\nPart 2B", "The advice `timeout-outlasts-lost-heartbeat` is not"],
+        &["milestones reached\nPart 2B", "\nadvice: ", "TestLostHeartbeat2A"],
     );
 }
 
@@ -115,8 +107,9 @@ fn a_rule_for_the_next_lab_holds_its_tick_but_explains_no_official_failure() {
     workspace.expect(0, "next 2B");
     workspace.edit(RAFT, &slow);
     let verdict = "Only the official tests of Lab 3 demand it";
-    assert_contains_all(&workspace.expect(1, "next 2B"), &["[>] 6. ", verdict]);
-    assert_contains_all(&workspace.expect(0, "test 2B"), &["rule, which only Lab 3 demands: "]);
+    let screen = unwrapped(&workspace.expect(1, "next 2B"));
+    assert_contains_all(&screen, &["[>] 6. ", verdict, "--skip=quick-commit"]);
+    assert_contains_all(&unwrapped(&workspace.expect(0, "test 2B")), &[verdict]);
     assert_contains_all(&workspace.expect(0, "next 2B --skip=quick-commit"), &["6 is open"]);
 
     let workspace = Workspace::new(false);
@@ -141,17 +134,18 @@ fn a_screen_names_only_the_rule_that_the_run_has_broken() {
     let (first_milestone, first_rule, _) = rule_of_milestone(0);
     workspace.expect(0, "next 2A");
     for (result, expected) in [
-        ("fail_in_set_up", ["fails:", "An entry was lost."]),
+        ("fail_in_set_up", ["failed: The test", "An entry was lost."]),
         ("panic", ["The code panics", "index out of bounds"]),
         ("hang", ["The code hangs", "no progress"]),
         ("break_first_rule", [first_rule.statement, first_milestone.section]),
     ] {
         workspace.edit(RAFT, &source(&format!("{test}:*|TestFirst2A:*"), result));
-        let screens =
-            ["next 2A", "test 2A"].map(|command| unwrapped(&workspace.expect(1, command)));
+        let screen = workspace.expect(1, "next 2A");
+        let (report, can_be_skipped) =
+            (workspace.full_report(&screen), !["panic", "hang"].contains(&result));
+        assert_eq!(report.contains(&format!("--skip={test}")), can_be_skipped, "{report}");
+        let screens = [screen, workspace.expect(1, "test 2A")].map(|screen| unwrapped(&screen));
         assert_contains_all(&screens[0], &expected);
-        let can_be_skipped = !["panic", "hang"].contains(&result);
-        assert_eq!(screens[0].contains(&format!("--skip={test}")), can_be_skipped, "{screens:#?}");
         for kept in [rule.id, rule.statement, milestone.section] {
             assert!(!screens.concat().contains(kept), "`{kept}` in {screens:#?}");
         }
@@ -167,14 +161,14 @@ fn a_screen_shows_the_last_prints_of_the_failed_run() {
     for (result, code) in [("todo", 0), ("panic", 1)] {
         workspace.edit(RAFT, &(source("*", result) + prints));
         let screen = workspace.expect(code, "next 2A");
-        let shown = ":\n    step 4\n    step 5\n    step 6\n    step 7 (3 times)\n    index = 3\n";
-        assert_contains_all(&screen, &[shown, ": make test-2A TEST="]);
+        let shown = "last prints: step 4 step 5 step 6 step 7 (3 times) index = 3 ";
+        assert_contains_all(&unwrapped(&screen), &[shown, ": make test-2A TEST="]);
     }
     workspace.edit(RAFT, &(source("*", "panic") + "seq 500\n"));
     let replay = workspace.expect(1, "test TestFirst2A");
     assert_contains_all(&replay, &["\n1\n2\n", "\n500\n--- FAIL", "index out of bounds"]);
     workspace.edit(RAFT, &source("*", "panic"));
-    assert!(!workspace.expect(1, "next 2A").contains("printed"));
+    assert!(!workspace.expect(1, "next 2A").contains("prints"));
 }
 
 #[test]
@@ -194,17 +188,78 @@ fn the_last_screen_holds_a_panic_and_its_line_among_long_prints() {
 #[test]
 fn the_last_rows_show_new_ticks_and_the_next_task() {
     let next = rule_of_milestone(3);
-    for (result, code) in [("todo", 0), ("fail", 0), ("panic", 1)] {
+    for (result, start) in
+        [("todo", "begin: "), ("fail", "so far: The request"), ("panic", "lib.rs:7: index")]
+    {
         let workspace = Workspace::new(true);
         workspace.edit(RAFT, &source(&format!("{}:*", rule_of_milestone(1).2), "todo"));
         let first = workspace.expect(0, "next 2A");
-        assert!(!first.contains("new: [x]"), "milestone 1 may have been given: {first}");
+        assert!(!first.contains("new: "), "milestone 1 may have been given: {first}");
         workspace.edit(RAFT, &source(&format!("{}:*", next.2), result));
-        let screen = workspace.expect(code, "next 2A");
-        let expected = ["new: [x] 2A.2 ", "new: [x] 2A.3 ", "Milestone 4 ", next.0.task];
+        let screen = workspace.expect(0, "next 2A");
+        let task = format!("2A.4 {} task: {}", next.0.title, next.0.task);
+        let expected = ["new: [x] 2A.2 ", "new: [x] 2A.3 ", &task, start];
         assert_contains_all(&unwrapped(&last_screen(&screen)), &expected);
         let lesson = rule_of_milestone(2).0.rules[0].statement;
-        assert_contains_all(&unwrapped(&screen), &["also passes milestone 3 of part 2A.", lesson]);
+        assert_contains_all(&unwrapped(&screen), &["also passes 2A.3.", lesson]);
+        assert_contains_all(&unwrapped(&workspace.expect(0, "next 2A")), &[&task, start]);
+    }
+}
+
+#[test]
+fn a_hang_after_a_new_tick_and_a_panic_after_an_edit_are_failures() {
+    let [first, second] = [0, 1].map(|index| format!("{}:*", rule_of_milestone(index).2));
+    for (result, code) in [("hang", 1), ("panic", 0)] {
+        let workspace = Workspace::new(true);
+        workspace.edit(RAFT, &source(&first, "todo"));
+        workspace.expect(0, "next 2A");
+        workspace.edit(RAFT, &source(&second, result));
+        assert_contains_all(&workspace.expect(code, "next 2A"), &["new:    [x] 2A.1 "]);
+        workspace.edit(RAFT, &(source(&second, result) + "# an attempt\n"));
+        assert_contains_all(&workspace.expect(1, "next 2A"), &["\nfailed: The code "]);
+    }
+}
+
+#[test]
+fn a_panic_in_an_older_test_is_a_fault_of_the_present_work() {
+    let (workspace, [old, present]) = (Workspace::new(true), [0, 2].map(rule_of_milestone));
+    workspace.edit(RAFT, &source(&format!("{}:*", present.2), "todo"));
+    workspace.expect(0, "next 2A");
+    workspace.edit(RAFT, &source(&format!("{}:*", old.2), "panic"));
+    let screen = unwrapped(&workspace.expect(1, "next 2A"));
+    let title =
+        format!("2A.3 {} failed: The code panics in the test `{}`.", present.0.title, old.2);
+    assert_contains_all(&screen, &["[>] 1. ", "[x] 2. ", "[ ] 3. ", &title, present.0.section]);
+    assert!(!screen.contains(old.0.task) && !screen.contains(old.0.section), "{screen}");
+}
+
+#[test]
+fn the_end_of_a_part_points_to_its_questions_and_that_of_a_lab_to_the_next() {
+    let workspace = Workspace::new(true);
+    workspace.edit(RAFT, &source("TestFirst2A:*", "fail"));
+    workspace.expect(1, "next 2");
+    workspace.edit(RAFT, &source("*2B:*", "todo"));
+    let questions = "think:  docs/src/raft-election.md#what-happens-if\n\n2B.1 ";
+    assert_contains_all(&last_screen(&workspace.expect(0, "next 2")), &[questions]);
+    workspace.edit(RAFT, "");
+    let end = ["raft-snapshots.md#what-happens-if", "Lab 2 passes", "next:   make next LAB=3"];
+    assert_contains_all(&last_screen(&workspace.expect(0, "next 2")), &end);
+    assert_eq!(LatestCheck::read(workspace.root()), None);
+}
+
+#[test]
+fn a_screen_has_colours_only_if_they_are_wanted() {
+    let workspace = Workspace::new(true);
+    workspace.edit(RAFT, &source("*", "panic"));
+    for command in ["next 2A", "test 2A"] {
+        let screen =
+            |variables: &[(&str, &str)]| workspace.run_with_variables(command, variables).1;
+        let coloured = screen(&[("CLICOLOR_FORCE", "1"), ("NO_COLOR", "")]);
+        assert_contains_all(&coloured, &["\x1b[1;31mfailed:\x1b[0m The code panics"]);
+        assert!(coloured.lines().all(|it| !it.contains("FAIL") || !it.contains('\x1b')));
+        for plain in [screen(&[]), screen(&[("CLICOLOR_FORCE", "1"), ("NO_COLOR", "1")])] {
+            assert!(!plain.contains('\x1b'), "{plain}");
+        }
     }
 }
 
@@ -213,10 +268,7 @@ fn a_failed_official_test_gets_no_task() {
     let workspace = Workspace::new(true);
     workspace.edit(RAFT, &source("TestFirst2A:*", "fail"));
     let screen = workspace.expect(1, "next 2A");
-    assert!(
-        screen.contains("Milestone 6 of part 2A is not") && !screen.contains("task"),
-        "{screen}"
-    );
+    assert!(screen.contains("\n2A.6 ") && !screen.contains("task"), "{screen}");
 }
 
 #[test]
@@ -235,7 +287,7 @@ fn older_milestones_get_one_seed_until_the_part_is_ticked() {
     workspace.edit(RAFT, &unfinished);
     workspace.expect(0, "next 2A");
     workspace.edit(RAFT, &(unfinished.clone() + "# an edit\n"));
-    assert_contains_all(&workspace.expect(0, "next 2A"), &["one new seed", "[>] 4. "]);
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["[>] 4. "]);
     let first_seeds = workspace.seeds_of(&old.2);
     assert_eq!((first_seeds.len(), workspace.seeds_of(&last.2).len()), (1, 4));
     assert_eq!(workspace.progress().standing_of_milestone(old.0), Standing::PassedEarlier);
@@ -245,10 +297,10 @@ fn older_milestones_get_one_seed_until_the_part_is_ticked() {
     // The bug shows only in the test's second run, which must come before the official tests.
     let rare = format!("[ $test = {0} ] && [ $(grep -c {0} runs) -gt 1 ] && result=fail\n", old.2);
     workspace.edit(RAFT, &rare);
-    assert_contains_all(&workspace.expect(1, "next 2A"), &["Milestone 1 has passed before"]);
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["2A.1, which has passed before"]);
     assert_eq!(workspace.seeds_of("TestFirst2A"), [0; 0]);
     workspace.edit(RAFT, "");
-    assert!(!workspace.expect(0, "next 2A").contains("one new seed"));
+    workspace.expect(0, "next 2A");
     assert_eq!(workspace.progress().standing_of_milestone(old.0), Standing::Passes);
 }
 
@@ -290,7 +342,8 @@ fn a_panic_is_shown_whether_or_not_it_repeats() {
 fn a_part_is_not_finished_while_a_quick_extra_test_proves_a_bug() {
     let (workspace, rule) = (Workspace::new(true), rule_of_milestone(0).1);
     workspace.edit(RAFT, &source("TestOther2A:*", "break_first_rule"));
-    assert_contains_all(&workspace.expect(1, "next 2A"), &[rule.id, "--skip=extra-tests-2A"]);
+    let report = workspace.full_report(&workspace.expect(1, "next 2A"));
+    assert_contains_all(&report, &[rule.id, "--skip=extra-tests-2A"]);
     assert!(workspace.progress().status().passes());
     assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Open);
     workspace.expect(0, "next 2A --skip=extra-tests-2A");
@@ -318,14 +371,17 @@ fn a_skipped_rule_leaves_its_milestone_open_until_it_holds() {
     workspace.edit(RAFT, &broken);
     let option = format!("--skip={}", rule.id);
     workspace.expect(0, "next 2A");
-    workspace.edit(RAFT, &(broken + "# an attempt\n"));
-    assert_contains_all(&workspace.expect(1, "next 2A"), &[&format!("make next ARGS={option}\n")]);
+    for (attempt, is_offered) in [(1, false), (1, false), (2, true)] {
+        workspace.edit(RAFT, &format!("{broken}# attempt {attempt}\n"));
+        let screen = workspace.expect(1, "next 2A");
+        assert_eq!(screen.contains(&format!("make next ARGS={option}\n")), is_offered, "{screen}");
+    }
     let open = format!("  [ ] 1. {} (open: you skipped a check)\n  [x] 2. ", milestone.title);
     for command in [&format!("next 2A {option}"), "next 2A"] {
         assert_contains_all(&workspace.expect(0, command), &[&open, "[>] 3. "]);
     }
     let progress = workspace.progress();
-    assert_contains_all(&checklist(progress.step, 2, |it| progress.mark_of(it)), &[&open]);
+    assert_contains_all(&checklist(progress.step, 2, 2, |it| progress.mark_of(it)), &[&open]);
 
     workspace.edit(RAFT, &source(&format!("{test}:*"), "fail"));
     assert_contains_all(&workspace.expect(0, "next 2A"), &["election: milestone 1 is open"]);
@@ -336,25 +392,25 @@ fn a_skipped_rule_leaves_its_milestone_open_until_it_holds() {
 }
 
 #[test]
-fn a_panic_or_a_hang_is_a_failure_even_in_a_new_milestone() {
+fn without_a_new_tick_a_panic_or_a_hang_is_a_failure_even_in_a_new_milestone() {
     let test = rule_of_milestone(1).2;
     for (result, code, expected) in [
-        ("panic", 1, ["not reached yet", "index out of bounds", "its code is missing"]),
-        ("hang", 1, ["not reached yet", "no progress", "report: "]),
-        ("todo", 0, ["is next", "the `todo!` in raft/src/lib.rs:7", "[>] 2. "]),
-        ("fail", 0, ["is next", "ARGS=--milestone=", "The request was late."]),
+        ("panic", 1, ["\nfailed: ", "index out of bounds", "\ntask:   "]),
+        ("hang", 1, ["\nfailed: ", "no progress", "\nmore:   "]),
+        ("todo", 0, ["\ntask:   ", "the `todo!` in raft/src/lib.rs:7", "[>] 2. "]),
+        ("fail", 0, ["\ntask:   ", "\nmore:   ", "so far: The request was late."]),
     ] {
         let workspace = Workspace::new(true);
         workspace.edit(RAFT, &source(&format!("{test}:*"), result));
         for _ in 0..2 {
             let screen = workspace.expect(code, "next 2A");
             assert_contains_all(&screen, &[&expected[..], &[".md#"]].concat());
-            assert_eq!(screen.contains("replay: "), code == 1, "{screen}");
-            assert_eq!(screen.contains("test `"), result != "todo", "{screen}");
+            assert_eq!(screen.contains("replay: "), result != "todo", "{screen}");
+            assert_eq!(screen.contains("test `"), code == 1, "{screen}");
         }
         if result == "fail" {
             workspace.edit(RAFT, &(source(&format!("{test}:*"), result) + "# an attempt\n"));
-            assert_contains_all(&workspace.expect(1, "next 2A"), &["not reached yet"]);
+            assert_contains_all(&workspace.expect(1, "next 2A"), &["\nbroken: "]);
         }
     }
 }
@@ -398,7 +454,7 @@ fn when_an_official_test_fails_a_failed_rule_comes_first() {
         &unwrapped(&workspace.expect(1, "test 2B --seed=1")),
         &[
             "--- FAIL: TestFirst2B",
-            &format!("first: the extra test {test} broken rule: {}", rule.statement),
+            &format!("first: the extra test {test} broken: {}", rule.statement),
             milestone.section,
             "runs: 1 passed, 1 failed",
         ],

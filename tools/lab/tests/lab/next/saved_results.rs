@@ -146,7 +146,7 @@ fn passes_of_format_1_count_as_passes_with_earlier_code() {
         assert_eq!(workspace.progress().status(), Status::Outdated { had_passed }, "{text}");
     }
     workspace.edit(RAFT, &source("*", "fail"));
-    assert_contains_all(&workspace.expect(1, "next 2A"), &["Milestone 1 has passed before"]);
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["2A.1, which has passed before"]);
     workspace.expect(1, "test TestFirst2A");
     assert!(!workspace.progress().had_passed());
 }
@@ -191,7 +191,7 @@ fn damaged_files_are_ignored() {
     workspace.write(".progress/builds/raft-suite", "rubbish");
     assert_eq!(workspace.progress().status(), Status::NotRun);
     workspace.edit(RAFT, &source("*", "fail"));
-    assert_contains_all(&workspace.expect(0, "next 2A"), &["Milestone 1 is next."]);
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["\n2A.1 ", "\ntask: "]);
 }
 
 /// The present sources, each with the test that it breaks, and a number that stands for a comment.

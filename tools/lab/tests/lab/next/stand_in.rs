@@ -21,7 +21,7 @@ use run_protocol::{
 };
 use runner::compiler_warnings::COMPILER_WARNINGS_VARIABLE;
 use serde_json::json;
-use test_support::{LabRunner, output_to_string};
+use test_support::{LabRunner, output_to_string, report_file};
 
 /// The learner's code.
 pub(super) const RAFT: &str = "raft/src/lib.rs";
@@ -125,9 +125,18 @@ impl Workspace {
         arguments: &str,
         warnings: &str,
     ) -> (Option<i32>, String) {
+        self.run_with_variables(arguments, &[(COMPILER_WARNINGS_VARIABLE, warnings)])
+    }
+
+    /// Works like `run`, with more variables in the environment.
+    pub(super) fn run_with_variables(
+        &self,
+        arguments: &str,
+        variables: &[(&str, &str)],
+    ) -> (Option<i32>, String) {
         self.write("runs", "");
         let mut command = self.lab.command(&arguments.split(' ').collect::<Vec<_>>());
-        command.env(COMPILER_WARNINGS_VARIABLE, warnings).env("CARGO", self.root().join("cargo"));
+        command.envs(variables.iter().copied()).env("CARGO", self.root().join("cargo"));
         let output = command.env("LAB_SUITES", self.root().join("programs")).output();
         let output = output.expect("lab can be started");
         (output.status.code(), output_to_string(&[output.stdout, output.stderr].concat()))
@@ -147,6 +156,11 @@ impl Workspace {
         let (status, printed) = self.run(arguments);
         assert_eq!(status, Some(code), "lab {arguments}\n{printed}");
         printed
+    }
+
+    /// Returns the full report that `screen` names.
+    pub(super) fn full_report(&self, screen: &str) -> String {
+        fs::read_to_string(self.root().join(report_file(screen))).expect("the file can be read")
     }
 
     /// Returns the seeds with which the latest command has run `test`, in ascending order.
@@ -213,7 +227,8 @@ fn tail_of_suite() -> String {
         let failure = Failure::new(kind, message.to_owned(), 1.0);
         Failure { file: file.to_owned(), line: 7, ..failure }
     };
-    let check = failure(FailureKind::Check, "The request was late.\nAn entry was lost.", "a.rs");
+    let check =
+        failure(FailureKind::Check, "The request was late.\nAn entry was lost.", "tests/a.rs");
     let first_rule = JudgedRule::Other(rule_of_milestone(0).1.id.to_owned());
     let (kept, no_tie) = (Judgement::Kept, Judgement::NotArranged("no tie".into()));
     let skipped = [Section::skipped("a test".into(), "no tie", 1.0)];

@@ -4,12 +4,9 @@
 use std::{fs, os::unix::fs::PermissionsExt};
 
 use progress::Standing;
-use test_support::assert_contains_all;
+use test_support::{assert_contains_all, unwrapped};
 
-use super::{
-    stand_in::{RAFT, Workspace, rule_of_milestone, source},
-    unwrapped,
-};
+use super::stand_in::{RAFT, Workspace, rule_of_milestone, source};
 use crate::failure_messages::last_screen;
 
 const CARGO: &str = r#"#!/bin/sh
@@ -77,30 +74,38 @@ fn a_slip_is_named_before_any_simulation_and_an_unwritten_function_gets_its_task
     let task = workspace.expect(0, "next 2A");
     assert_contains_all(
         &task,
-        &["Milestone 1 is next.", "`todo!` of `tick` in raft/src/rules.rs:2."],
+        &["\n2A.1 ", "begin:  the `todo!` of `tick` in raft/src/rules.rs:2\n"],
     );
 
     edit(&workspace, "dbg!(now) + 2", "", "");
+    let warning = format!("raft {RAFT}:3: futures do nothing unless you `.await` or poll them\n");
+    let (status, screen) = workspace.run_after_compiler_warnings("next 2A", &warning);
+    assert_eq!(status, Some(1), "{screen}");
     assert_contains_all(
-        &unwrapped(&last_screen(&workspace.expect(1, "next 2A"))),
+        &unwrapped(&last_screen(&screen)),
         &[
-            "`tick` in raft/src/rules.rs:1 fails a unit test: A tick adds one. input: now = 1 \
+            "broken: A tick adds one. function: `tick` in raft/src/rules.rs:1 input: now = 1 \
              checked: the time expected: 2 actual: 3 printed: ",
-            "replay: cargo test -p raft --test=milestones direct ",
-            "Milestone 1 of part 2A is not reached yet.",
+            "lib.rs:3 does nothing, because it lacks an `.await`",
+            "hint: make hint TEST=TestAsksForVotes2A more: ",
         ],
     );
+    let replay = "replay: cargo test -p raft --test=milestones ";
+    assert_contains_all(&workspace.full_report(&screen), &[replay, "--skip=unit-tests"]);
     assert_eq!(workspace.seeds_of(&test), [0; 0]);
 
     edit(&workspace, "now + 1", "", "");
     let task = workspace.expect(0, "next 2A");
-    assert_contains_all(&task, &["new: [x] 2A.1 ", "Begin at the placeholder of `observe_term`"]);
-    edit(&workspace, "now + 1", "// Not yet.", "");
-    assert_contains_all(&workspace.expect(0, "next 2A"), &["placeholder", "--skip=unit-tests"]);
+    assert_contains_all(&task, &["new:    [x] 2A.1 ", "the placeholder of `observe_term`"]);
+    for (comment, is_offered) in [("// Not yet.", false), ("// Never.", true)] {
+        edit(&workspace, "now + 1", comment, "");
+        let task = workspace.expect(0, "next 2A");
+        assert_eq!(task.contains("--skip=unit-tests"), is_offered, "{task}");
+    }
 
     // The slip in the new function also breaks the runs of the first milestone.
     edit(&workspace, "now + 1", "TERM.set(7);", &source("*", "fail"));
-    assert_contains_all(&workspace.expect(1, "next 2A"), &["`observe_term` in ", "Milestone 2 of"]);
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["`observe_term` in ", "\n2A.2 "]);
 
     edit(&workspace, "[0][now as usize]", "TERM.set(1);", "");
     let screen = unwrapped(&workspace.expect(1, "next 2A"));
@@ -118,9 +123,7 @@ fn a_slip_is_named_before_any_simulation_and_an_unwritten_function_gets_its_task
 #[test]
 fn a_function_that_is_written_early_hides_no_earlier_task_but_explains_a_failure() {
     let first = rule_of_milestone(0).2;
-    for (result, code, expected) in
-        [("todo", 0, "Milestone 1 is next."), ("fail", 1, "`observe_term` in ")]
-    {
+    for (result, code, expected) in [("todo", 0, "\nbegin: "), ("fail", 1, "`observe_term` in ")] {
         let workspace = guided_workspace();
         edit(&workspace, "now + 1", "TERM.set(7);", &source(&format!("{first}:*"), result));
         workspace.write("raft/src/request_vote.rs", "fn queue_request_vote() {}");
@@ -142,19 +145,36 @@ fn a_test_whose_set_up_fails_is_shown_only_if_no_other_test_fails() {
     edit(&workspace, TODO, "", "");
     workspace.expect(0, "next 2A");
     edit(&workspace, "now + 2", "", "");
-    assert_contains_all(&workspace.expect(1, "next 2A"), &["`next_deadline` in "]);
+    let both = "function: `next_deadline` in raft/src/rules.rs:4 or: `tick` in raft/src/rules.rs:1";
+    assert_contains_all(&unwrapped(&workspace.expect(1, "next 2A")), &[both]);
+}
+
+#[test]
+fn a_new_task_shows_a_failed_run_of_the_present_code_unless_it_reaches_a_todo() {
+    let (milestone, _, test) = rule_of_milestone(1);
+    for result in ["fail", "todo", "pass"] {
+        let (workspace, runs) = (guided_workspace(), source(&format!("{test}:*"), result));
+        edit(&workspace, "now + 1", "", &runs);
+        let task = workspace.expect(0, "next 2A");
+        assert_eq!(task.contains("so far: The request was late."), result == "fail", "{task}");
+        assert_eq!(workspace.progress().standing_of_milestone(milestone), Standing::Open);
+        assert!(workspace.progress().record("2A", &test).is_none(), "the run is only an example");
+        edit(&workspace, "now + 1", "// Begun.", &runs);
+        workspace.expect(0, "next 2A");
+        assert_eq!(workspace.seeds_of(&test), [0; 0]);
+    }
 }
 
 #[test]
 fn the_simulation_decides_if_the_unit_tests_give_no_result() {
     for (tick, note) in [
-        ("missing()", "--test=milestones` does not compile"),
+        ("missing()", "` does not compile"),
         ("std::process::exit(0)", "the unit test `direct` crashes"),
         ("loop { std::thread::park() }", "the unit test `direct` hangs"),
     ] {
         let workspace = guided_workspace();
         edit(&workspace, tick, "", "");
-        let screen = workspace.expect(0, "next 2A");
+        let screen = unwrapped(&workspace.expect(0, "next 2A"));
         assert_contains_all(&screen, &[note, "all 6 milestones reached"]);
         assert_eq!(screen.matches("only the simulation decides").count(), 1, "{screen}");
     }
