@@ -24,8 +24,10 @@ pub(crate) fn readme(scope: &HandoutScope) -> String {
     format!(
         "# {lab}: {title}\n\n{task}{earlier} Your files are in `{folder}/src`.\n\n\
          {REQUIREMENTS}\n\n\
-         ```\nmake next\n```\n\n\
-         That command checks your code, and says what to do next. `make help` lists the others.{demo}\n\n\
+         ```\nmake next\nmake watch\n```\n\n\
+         The first command checks your code, and says what to do next. Leave the second running \
+         beside your editor: it does the same whenever you save, and Enter shows a hint. `make help` \
+         lists the other commands.{demo}\n\n\
          | page | contents |\n| --- | --- |\n\
          | [HANDOUT.md](HANDOUT.md) | how to start, and which pages to read |\n\
          | [{page}]({page}) | the task, the interface and the rules |\n"
@@ -55,6 +57,7 @@ pub(crate) fn render_task_page(scope: &HandoutScope) -> String {
         page += &format!("| `make {command}` | {effect} |\n");
     };
     command("next", "checks your code, and says what to do next");
+    command("watch", "does that whenever you save, so leave it running; Enter shows a hint");
     command("progress", "shows the milestones, and which of them you have reached");
     command("test-labgob", "tests the provided serialization library; this passes already");
     for step in scope.steps() {
