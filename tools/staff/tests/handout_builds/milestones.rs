@@ -53,7 +53,7 @@ pub(super) fn check_failed_attempt(workspace: &Workspace, lab: Lab) {
     edit_library(workspace, lab, |text| text + MISTAKES);
     let warning = format!("compiler warning: {}/src/lib.rs:", lab.folder());
     let screen = make_next(workspace, lab, 2, &[]);
-    assert_contains_all(&screen, &["\nhint:   make hint ", "replay: make ", &warning, "`.await`"]);
+    assert_contains_all(&screen, &["\nmore:   ", "replay: make ", &warning, "`.await`"]);
     let step = lab.course_table_entry().steps().next().expect("every lab has a step");
     let watched = check_watch(workspace, step.name, "SEED=1");
     assert_contains_all(
