@@ -116,8 +116,10 @@ fn slow_code_is_not_reported_as_an_endless_loop() {
 /// that its three servers would need 36 ms per operation even with one CPU each.
 #[test]
 fn the_speed_test_counts_cpu_work_on_the_virtual_clock() {
-    let printed =
-        run_lab_expecting_code(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
+    let lab = LabRunner::new();
+    let output = lab.run(&["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
+    let printed = output_to_string(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}");
     assert_contains_all(
         &printed,
         &["Operations completed too slowly: 20 operations used 1", "ms/op > 33.333333ms/op"],
