@@ -209,6 +209,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Cuts a link, for `time` if that is given. A server that restarts or is reconnected gets all
     /// its links back.
     fn cut_link(&self, (i, j): (usize, usize), time: Option<Duration>, moment: &str) {
+        let was_enabled = self.is_link_enabled(i, j);
         self.set_link_enabled(i, j, false);
         let Some(time) = time else { return };
         let changes = move |cluster: &Self| [i, j].map(|i| cluster.connection_change_count(i));
@@ -216,7 +217,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.end_fault_later((moment, Fault::Cut(Some(time))), time, move |cluster| {
             let is_same_cut = changes(cluster) == before && !cluster.is_link_enabled(i, j);
             let are_connected = cluster.is_connected(i) && cluster.is_connected(j);
-            is_same_cut.then(|| cluster.set_link_enabled(i, j, are_connected))
+            is_same_cut.then(|| cluster.set_link_enabled(i, j, was_enabled || are_connected))
         });
     }
 }

@@ -219,6 +219,16 @@ async fn each_scheduled_action_affects_its_server_or_link() {
     assert_eq!(servers_that_answer(&ends[2]).await, [0, 1, 2]);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_timed_cut_of_the_only_link_of_a_disconnected_server_ends() {
+    let sim = Sim::new_with_schedule(
+        "2 at 10 ms: cut\n2 to 1 at 20 ms: reconnect\n2 to 1 at 30 ms: cut for 20 ms\n",
+    );
+    let (_group, ends) = start_restartable_group(&sim, 3);
+    sleep(60 * MILLISECOND).await;
+    assert!(servers_that_answer(&ends[2]).await.contains(&1));
+}
+
 /// If several groups share a network, a name in a schedule refers to just one server. Here one of
 /// two groups is cut off.
 #[tokio::test(start_paused = true)]

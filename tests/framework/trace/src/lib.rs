@@ -43,6 +43,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+pub use links::CutLinks;
 pub use messages::{Fate, Message, Messages};
 pub use names::Name;
 pub use operation::{Operation, OperationFields, Outcome};

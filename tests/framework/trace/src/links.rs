@@ -6,7 +6,7 @@ use crate::{Event, EventKind};
 
 /// The state of the links at some moment of a run. A link is a sender and a receiver.
 #[derive(Default)]
-pub(crate) struct CutLinks<'a> {
+pub struct CutLinks<'a> {
     /// The servers by their numbers, which is how a partition names them. It is empty if the run has
     /// several groups, because the numbers are then ambiguous.
     numbered: &'a [&'a str],
@@ -26,7 +26,7 @@ impl<'a> CutLinks<'a> {
     }
 
     /// Observes an event, and returns whether it may have changed a link.
-    pub(crate) fn observe(&mut self, event: &'a Event) -> bool {
+    pub fn observe(&mut self, event: &'a Event) -> bool {
         let server = event.server();
         let is_first = self.seen.insert(server);
         match event.kind() {
@@ -55,7 +55,7 @@ impl<'a> CutLinks<'a> {
     }
 
     /// Returns whether a server is disconnected, and none of its links has been restored since.
-    pub(crate) fn is_cut_off(&self, server: &str) -> bool {
+    pub fn is_cut_off(&self, server: &str) -> bool {
         self.disconnected.contains(server)
             && self.opened.iter().all(|&(from, to)| from != server && to != server)
     }

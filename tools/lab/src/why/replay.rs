@@ -6,7 +6,7 @@ use std::{
 };
 
 use referee::{Observation, RecordedMessage, Referee, Rule, ServerActivity, VoteExchange};
-use trace::{Event, EventKind, Name, Trace};
+use trace::{CutLinks, Event, EventKind, Name, Trace};
 
 use super::refusals::AppendRefusalsByFollower;
 
@@ -94,11 +94,11 @@ impl ReplayedGroupState {
             refusals: AppendRefusalsByFollower::default(),
             unknown: BTreeSet::new(),
         };
-        trace
-            .events
-            .iter()
-            .take_while(|event| event.micros() <= at)
-            .for_each(|event| replay.apply_event(event));
+        let mut links = CutLinks::default();
+        for event in trace.events.iter().take_while(|event| event.micros() <= at) {
+            links.observe(event);
+            replay.apply_event(event, &links);
+        }
         Some(replay)
     }
 
@@ -137,8 +137,8 @@ impl ReplayedGroupState {
         self.names.iter().position(|known| known == name)
     }
 
-    /// Updates the state with one event of the trace.
-    fn apply_event(&mut self, event: &Event) {
+    /// Updates the state with one event of the trace, which `links` has observed.
+    fn apply_event(&mut self, event: &Event, links: &CutLinks<'_>) {
         let at = event.micros();
         if let Some(server) = event.text(Name::Server).and_then(|name| self.server_index(name)) {
             self.record_server_event(server, &event.kind(), at);
@@ -156,10 +156,12 @@ impl ReplayedGroupState {
                     );
                 }
             }
-            // A server that has a link again is no longer cut off from all others.
-            EventKind::Link { from, to } if event.name() == "link restored" => {
-                for server in [from, to].map(|name| self.server_index(name)).into_iter().flatten() {
-                    self.reach[server].cut = None;
+            // A disconnected server is cut off only while it has no link.
+            EventKind::Link { from, to } => {
+                for name in [from, to] {
+                    let Some(server) = self.server_index(name) else { continue };
+                    let cut = &mut self.reach[server].cut;
+                    *cut = links.is_cut_off(name).then(|| cut.unwrap_or(at));
                 }
             }
             EventKind::Delivers { call, .. } => {

@@ -206,6 +206,17 @@ fn a_server_that_never_campaigned_is_reported_as_following_or_down() {
         run.ask_why_not_leader(300)
             .ends_with(&format!("{follows}  it has been cut off since 0.150 s\n"))
     );
+    let with_open_link = || {
+        let mut run = follower();
+        run.add_event(140, "NET", "connect", r#""server":"2""#);
+        run.add_event(150, "NET", "disconnect", r#""server":"2""#);
+        run.add_event(160, "NET", "link restored", r#""from":"2","to":"1""#);
+        run
+    };
+    assert!(with_open_link().ask_why_not_leader(300).ends_with(follows));
+    let mut run = with_open_link();
+    run.add_event(170, "NET", "link cut", r#""from":"2","to":"1""#);
+    assert!(run.ask_why_not_leader(300).ends_with("it has been cut off since 0.170 s\n"));
     let mut run = follower();
     run.add_event(150, "CRASH", "crash", r#""server":"2""#);
     assert_eq!(
