@@ -253,11 +253,11 @@ pub fn lab_heading(step: &Step) -> String {
 }
 
 /// Lists the step's milestones. Those before the index `current` are shown with their marks.
-/// Later ones keep their ticks if they come before the index `present`, at which the learner works.
+/// Later ones keep their ticks if their indexes are in `passed_earlier`.
 pub fn checklist(
     step: &Step,
     current: usize,
-    present: usize,
+    passed_earlier: &[usize],
     mark_of: impl Fn(&Milestone) -> Mark,
 ) -> String {
     let line = |(index, milestone): (usize, &Milestone)| {
@@ -268,7 +268,9 @@ pub fn checklist(
                 Mark::Skipped => (' ', " (open: you skipped a check)"),
             },
             Ordering::Equal => ('>', ""),
-            Ordering::Greater if index < present && mark_of(milestone) == Mark::Reached => {
+            Ordering::Greater
+                if passed_earlier.contains(&index) && mark_of(milestone) == Mark::Reached =>
+            {
                 ('x', " (with earlier code)")
             }
             Ordering::Greater => (' ', ""),

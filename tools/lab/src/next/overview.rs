@@ -34,10 +34,12 @@ pub(super) fn up_to(
     for earlier in steps.iter().take_while(|earlier| **earlier != step) {
         text += &earlier_step(checker, earlier, stop.deferred.contains(earlier));
     }
-    let present = if present.step == step { present.index } else { usize::MAX };
+    let has_passed = |place: &Place| place.order() < present.order() && checker.has_passed(*place);
+    let passed: Vec<_> =
+        Place::all(&[step]).into_iter().filter(has_passed).map(|it| it.index).collect();
     let saved = checker.progress(step);
     text += &part;
-    text += &checklist(step, index, present, |milestone| {
+    text += &checklist(step, index, &passed, |milestone| {
         let is_later = milestones_of(step)[index..].contains(milestone);
         let saved = saved.as_ref().filter(|_| is_later);
         saved.map_or_else(|| checker.mark_of(step, milestone), |it| it.mark_of(milestone))

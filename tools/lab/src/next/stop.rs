@@ -1,6 +1,6 @@
 //! Tells a new task from a failed attempt.
 
-use progress::Outcome;
+use progress::{Mark, Outcome};
 use run_protocol::{Clock, FailureKind, course::Step};
 use runner::failure::is_todo_panic;
 
@@ -50,7 +50,8 @@ impl Stop {
             }
             // A task that was shown for the same code stays a task.
             Cause::Run(unmet) => {
-                is_task(unmet, is_new, last.is_some() || !checker.new_ticks.is_empty())
+                let was_shown = last.is_some() && checker.announced != Some(place);
+                is_task(unmet, is_new, was_shown || !checker.new_ticks.is_empty())
             }
         };
         let outcome = match (was_reached, is_task) {
@@ -70,10 +71,15 @@ impl Stop {
     /// Returns the milestone on which the learner works. That is a later one if the milestone that
     /// fails has passed before.
     pub(super) fn present(&self, checker: &Checker, steps: &[&'static Step]) -> Place {
-        let is_tried = |place: &Place| checker.last_attempt(*place).is_some();
-        let last = Place::all(steps).into_iter().rfind(is_tried);
-        let is_later = |last: &Place| last.order() > self.place.order();
-        last.filter(|last| self.outcome == Outcome::Broken && is_later(last)).unwrap_or(self.place)
+        let mut later = Place::all(steps);
+        later.retain(|it| it.order() > self.place.order() && checker.last_attempt(*it).is_some());
+        // The mark tells only whether a milestone was skipped or could not be checked.
+        let is_open = |it: &&Place| {
+            let mark = checker.progress(it.step).map(|saved| saved.mark_of(it.milestone));
+            !checker.has_passed(**it) && mark == Some(Mark::Reached)
+        };
+        let present = later.iter().find(is_open).or(later.last());
+        present.copied().filter(|_| self.outcome == Outcome::Broken).unwrap_or(self.place)
     }
 }
 
@@ -84,7 +90,8 @@ fn is_task(unmet: &Unmet, is_new: bool, follows_tick: bool) -> bool {
     // panic, but without a tick or our design, nothing suggests that the work is still missing.
     let is_expected = match failure.kind {
         FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit => true,
-        _ => follows_tick || unmet.place.is_guided(),
+        FailureKind::Panic => follows_tick || unmet.place.is_guided(),
+        _ => unmet.place.is_guided(),
     };
     is_todo_panic(failure)
         || (is_new && is_expected && may_lack_code(unmet) && !unmet.place.is_written())

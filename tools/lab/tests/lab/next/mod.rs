@@ -233,6 +233,26 @@ fn a_panic_in_an_older_test_is_a_fault_of_the_present_work() {
     assert!(!screen.contains(old.0.task) && !screen.contains(old.0.section), "{screen}");
 }
 
+/// A failed unit test of a function that was written ahead saves such an attempt.
+#[test]
+fn an_attempt_at_a_later_milestone_ticks_none_before_it() {
+    let (workspace, [old, present, ahead]) =
+        (Workspace::new(true), [0, 1, 3].map(rule_of_milestone));
+    workspace.edit(RAFT, &source(&format!("{}:*", present.2), "todo"));
+    workspace.expect(0, "next 2A");
+    let attempt = progress::Attempt::read(workspace.root(), stand_in::step("2A"), present.0);
+    attempt
+        .expect("it was saved")
+        .save(workspace.root(), stand_in::step("2A"), ahead.0)
+        .expect("a file");
+    workspace.edit(RAFT, &source(&format!("{}:*", old.2), "panic"));
+    let title = format!("2A.2 {}", present.0.title);
+    assert_contains_all(
+        &workspace.expect(1, "next 2A"),
+        &["[>] 1. ", "[ ] 2. ", "[ ] 3. ", &title],
+    );
+}
+
 #[test]
 fn the_end_of_a_part_points_to_its_questions_and_that_of_a_lab_to_the_next() {
     let workspace = Workspace::new(true);
@@ -381,7 +401,7 @@ fn a_skipped_rule_leaves_its_milestone_open_until_it_holds() {
         assert_contains_all(&workspace.expect(0, command), &[&open, "[>] 3. "]);
     }
     let progress = workspace.progress();
-    assert_contains_all(&checklist(progress.step, 2, 2, |it| progress.mark_of(it)), &[&open]);
+    assert_contains_all(&checklist(progress.step, 2, &[], |it| progress.mark_of(it)), &[&open]);
 
     workspace.edit(RAFT, &source(&format!("{test}:*"), "fail"));
     assert_contains_all(&workspace.expect(0, "next 2A"), &["election: milestone 1 is open"]);

@@ -26,6 +26,16 @@ fn later_milestones_start_early_and_a_new_task_does_not_wait_for_its_checks() {
     assert_eq!(workspace.seeds_of("TestEveryFile1"), [1], "an early run is not repeated");
 }
 
+/// The attempt that is saved before the check does not stand for a tick.
+#[test]
+fn a_panic_in_the_first_command_is_a_failure() {
+    let workspace = Workspace::of_lab(step("1").lab(), true);
+    workspace.edit(RAFT, &source("TestFirstTask1:*", "panic"));
+    for _ in 0..2 {
+        assert_contains_all(&workspace.expect(1, "next 1"), &["\nfailed: "]);
+    }
+}
+
 /// The command that runs the test again has no seed, so it must count with any.
 #[test]
 fn any_pass_refutes_a_failure_of_earlier_code() {
