@@ -110,7 +110,8 @@ pub(super) fn parse_late_days(status: &str, lateness: &str) -> Option<RangeInclu
     } else if lateness.contains(|digit| ('1'..='9').contains(&digit)) {
         lateness.split_once(':').and_then(|(hours, _)| Some(hours.parse::<u16>().ok()? / 24))
     } else {
-        return lateness.contains('0').then_some(0..=0);
+        let is_on_time = status.starts_with("submitted for grading") || lateness.contains('0');
+        return is_on_time.then_some(0..=0);
     };
     Some(whole_days.map(u32::from).map_or(UNKNOWN_LATE_DAYS, |days| days.max(1)..=days + 1))
 }
