@@ -106,7 +106,7 @@ impl Inquiry<'_> {
             let mut codes = vec![code.clone()];
             // The choice also takes the place of an entry in the column without an assignment.
             let replaced = &class.students[member].general_submission;
-            codes.extend(replaced.iter().map(|entry| class.code_of_entry(entry)));
+            codes.extend(replaced.iter().map(|entry| class.code_of_entry(member, entry)));
             let cells = [(Column::Submission, file.clone()), (Column::Checked, codes.join(","))];
             class.actions(member, &cells)
         });
@@ -183,7 +183,7 @@ impl Inquiry<'_> {
         for entry in &self.record.student.doubtful_entries {
             if !(entry.is_about_lateness && is_lateness_free) {
                 let question = Question::new(entry.topic, &entry.text);
-                self.ask_unless_checked(question, self.class.code_of_entry(entry));
+                self.ask_unless_checked(question, self.class.code_of_entry(self.index, entry));
             }
         }
     }

@@ -39,10 +39,13 @@ impl Class {
         digits.map(|digit| char::from(CODE_LETTERS[digit as usize])).collect()
     }
 
-    /// Returns the code which confirms that an entry is ignored, or that it counts.
-    pub(super) fn code_of_entry(&self, entry: &DoubtfulEntry) -> String {
+    /// Returns the code which confirms that an entry is ignored, or that it counts. If the
+    /// assignment is unknown, the student's uploads distinguish it from the next assignment.
+    pub(super) fn code_of_entry(&self, student: usize, entry: &DoubtfulEntry) -> String {
         let effect = if entry.topic == Topic::UnreadEntry { "ignored" } else { "counted" };
-        self.code(&[], &format!("{effect}: {}", entry.text))
+        let uploads =
+            if self.assignment.id.is_empty() { &self.uploads_of[student][..] } else { &[] };
+        self.code(uploads, &format!("{effect}: {}", entry.text))
     }
 
     /// Returns the student, and all students for whom one of the `submissions` counts.
