@@ -144,7 +144,9 @@ fn render_question(question: &Question) -> Markup {
             pre { (strip_control_characters(command)) }
         } } }
         @for action in &step.actions { @if let Action::Enter { student, heading, text } = action {
-            p { "In the row of " (strip_control_characters(student)) ", enter " code { (strip_control_characters(text)) } " under " code { (heading) } "." }
+            // The cell `checked` may already contain the codes of other questions.
+            @let verb = if heading.starts_with("checked") { "add" } else { "enter" };
+            p { "In the row of " (strip_control_characters(student)) ", " (verb) " " code { (strip_control_characters(text)) } " under " code { (heading) } "." }
         } }
     } } } }
 }

@@ -134,7 +134,11 @@ impl Inquiry<'_> {
                 return;
             }
             HandIn::One(..) => questions.next(),
-            HandIn::NotFound => Some(Question::new(Topic::SubmissionNotFound, &student.submission)),
+            HandIn::NotFound if student.corrected.is_none() => {
+                let question = Question::new(Topic::SubmissionNotFound, &student.submission);
+                return self.questions.push(question);
+            }
+            HandIn::NotFound => None,
             HandIn::LooseFiles => Some(Question::new(Topic::LooseFiles, record.submission_names())),
             // An upload that does not count may still be the student's.
             HandIn::Nothing if !self.questions.is_empty() => None,
@@ -145,9 +149,12 @@ impl Inquiry<'_> {
         let files = self.file_names(&[own, loose_files].concat());
         let code = (!files.is_empty()).then(|| class.code_of_ungraded_files(index));
         if student.corrected.is_none() {
-            let reason = "nothing that can be graded was handed in".to_owned();
+            let reason = match question.as_ref().map(|question| question.topic) {
+                Some(Topic::GradingFailed) => "the grading of the submission failed",
+                _ => "nothing that can be graded was handed in",
+            };
             let mut cells = Vec::from_iter(code.map(|code| (Column::Checked, code)));
-            cells.extend([(Column::Points, "0".to_owned()), (Column::Reason, reason)]);
+            cells.extend([(Column::Points, "0".to_owned()), (Column::Reason, reason.to_owned())]);
             let purpose = "to give 0 points, or the number that you put in its place".to_owned();
             let steps = vec![Step { purpose, actions: class.actions(index, &cells) }];
             self.questions.extend(question.map(|question| Question { steps, ..question }));
