@@ -103,7 +103,7 @@ fn print_open_questions(batch: &Batch, rows: &[SubmissionRow]) {
     let mut lines = notices.iter().map(Notice::to_text).collect_vec();
     if notices.iter().flat_map(|notice| &notice.items).any(|item| !item.steps.is_empty()) {
         lines.push(format!(
-            "{OVERVIEW} has the steps that choose an upload, give points or confirm"
+            "{OVERVIEW} has the steps that choose an upload, give points or confirm a question"
         ));
     }
     lines.extend(describe_missing_imports(&records));

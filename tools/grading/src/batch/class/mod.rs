@@ -56,7 +56,7 @@ fn reject_results_table(file: &Path) -> Result<()> {
     Ok(())
 }
 
-/// What the questions about a class need to know of the assignment.
+/// The details of the assignment on which the questions about a class depend.
 #[derive(Default)]
 pub(super) struct GradedAssignment {
     /// A name that is the same however staff spell the assignment.
