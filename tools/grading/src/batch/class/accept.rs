@@ -23,7 +23,7 @@ use super::{
 use crate::{
     batch::questions::Action,
     files, report_usage_error,
-    text::{escape_formula, format_points, format_points_with_noun},
+    text::{escape_formula, format_points, format_points_with_noun, strip_control_characters},
 };
 
 /// Help text shown below the options.
@@ -72,13 +72,14 @@ impl Class {
     /// their reason, and come last. `lab grade-accept` needs an assignment, and writes no late
     /// days.
     pub(super) fn actions(&self, student: usize, cells: &[(Column, String)]) -> Vec<Action> {
-        let (student, lab) = (self.students[student].unique_name(), &self.assignment.lab);
+        let student = replace_control_characters(&self.students[student].unique_name());
+        let lab = &self.assignment.lab;
         let Some(lab) = lab.as_ref().filter(|_| cells[0].0 != Column::Late) else {
             let suffix = lab.as_ref().map(|lab| format!(" ({lab})")).unwrap_or_default();
             let enter = |(column, text): &(Column, String)| Action::Enter {
                 student: student.clone(),
                 heading: format!("{}{suffix}", column.heading()),
-                text: text.clone(),
+                text: replace_control_characters(text),
             };
             return cells.iter().map(enter).collect();
         };
@@ -86,14 +87,20 @@ impl Class {
             vec![self.assignment.accept_command.clone(), format!("--lab={}", quote_word(lab))];
         let options = cells.iter().take_while(|(column, _)| *column != Column::Points).count();
         let (options, values) = cells.split_at(options);
-        words.extend(
-            options.iter().map(|(it, text)| format!("--{}={}", it.heading(), quote_word(text))),
-        );
+        words.extend(options.iter().map(|(column, text)| {
+            format!("--{}={}", column.heading(), quote_word(&replace_control_characters(text)))
+        }));
         words.extend(student.starts_with('-').then(|| "--".to_owned()));
         words.push(quote_word(&student));
         words.extend(values.iter().map(|(_, text)| quote_word(text)));
         vec![Action::Run(words.join(" "))]
     }
+}
+
+/// Replaces each character that the overview would remove. The result still matches the upload or
+/// the student, because names are compared by their letters and digits.
+fn replace_control_characters(name: &str) -> String {
+    name.replace(|one: char| strip_control_characters(&one.to_string()).is_empty(), "\u{FFFD}")
 }
 
 /// Writes a decision of staff into the class list, and returns the exit code.
