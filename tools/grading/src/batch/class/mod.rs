@@ -83,7 +83,8 @@ pub(super) struct Class {
     uploads_of: Vec<Vec<usize>>,
     /// Like `uploads_of`, if the column `submission` were empty.
     uploads_before_choices_of: Vec<Vec<usize>>,
-    /// For each upload, the indexes of all that have the same uploader on Canvas or Moodle.
+    /// For each upload, the indexes of all uploads that have the same uploader on Canvas or Moodle.
+    /// Without such an ID, every student whom the upload's name matches may be the uploader.
     with_same_uploader: Vec<Vec<usize>>,
     /// The submissions among which staff may still have to choose.
     undecided: HashSet<usize>,
@@ -124,7 +125,8 @@ impl Class {
         let without_choices = students.iter().map(without_choice).collect_vec();
         let (all_matches, count) = (match_uploads(&students), students.len());
         let uploads_of = uploads_by_student(count, &all_matches);
-        let uploads_before_choices_of = uploads_by_student(count, &match_uploads(&without_choices));
+        let matches_before_choices = match_uploads(&without_choices);
+        let uploads_before_choices_of = uploads_by_student(count, &matches_before_choices);
         let [matches, file_matches] = all_matches;
         let mut submissions_of = vec![Vec::new(); count];
         for (submission, found) in matches.iter().enumerate() {
@@ -136,11 +138,17 @@ impl Class {
         }
         let uploaders = names.iter().chain(&loose_files).map(|name| join::uploader_key(name));
         let by_uploader = uploaders.clone().zip(0..).into_group_map();
-        let same =
-            |key: String| if key.is_empty() { Vec::new() } else { by_uploader[&key].clone() };
+        let same = |(key, found): (String, &join::Match)| {
+            let owners = found.students.iter().chain(&found.candidates);
+            let of_owners = owners.flat_map(|&one| &uploads_before_choices_of[one]).copied();
+            if key.is_empty() { of_owners.collect() } else { by_uploader[&key].clone() }
+        };
         let class = Self {
             separate_pages: record::separate_page_paths(&students),
-            with_same_uploader: uploaders.map(same).collect(),
+            with_same_uploader: uploaders
+                .zip(matches_before_choices.iter().flatten())
+                .map(same)
+                .collect(),
             uploads: uploads.into_iter().flatten().collect(),
             undecided: HashSet::new(),
             students,
