@@ -134,6 +134,8 @@ fn every_state_is_a_clean_grade_or_has_a_question_that_an_override_does_not_hide
         for (course, expected) in ways_into(state) {
             assert_eq!([course.grade(), course.grade()], [expected.clone(), expected.clone()]);
             assert_eq!(cell(&course.stage, "Ada", "state"), state.name());
+            let blames_upload = course.stage.read("out/index.html").contains("nothing that can be");
+            assert_eq!(blames_upload, state == State::NothingToGrade);
             assert_eq!(course.give("20").1.is_some(), expected.1.is_some(), "{expected:?}");
             course.stage.confirm_questions();
             let is_open = state == State::NotYetGraded;
@@ -146,6 +148,7 @@ fn every_state_is_a_clean_grade_or_has_a_question_that_an_override_does_not_hide
 fn zero_points_for_a_missing_submission_hide_no_later_upload() {
     let course = Course::new(&[]);
     assert_eq!(course.enter("submission", "missing.zip"), withheld(&[SubmissionNotFound]));
+    assert!(course.stage.shown_questions()[0].steps.is_empty());
     assert_eq!(course.enter("submission", ""), withheld(&[NothingHandedIn]));
     assert_eq!(course.take("0 points"), clean(0.0));
     fs::write(course.stage.path("in/Ada.pdf"), "").expect("written");
@@ -215,15 +218,36 @@ fn an_uploader_whose_file_goes_to_a_teammate_has_a_notice() {
 
 #[test]
 fn a_new_upload_holds_back_the_whole_team() {
-    let course = Course::new(&[("bo_502_1_lab", 5.0)]);
-    fs::remove_dir_all(course.stage.path("in/Bo")).expect("removed");
-    (0..2).for_each(|row| course.stage.set_cell(row, "submission", "bo_502_1_lab"));
-    assert_eq!(course.grade(), clean(5.0));
-    course.stage.add_submission("bo_502_2_lab", 10.0);
-    assert_eq!(course.grade(), withheld(&[UncountedUpload]));
-    course.stage.set_cell(1, "submission", "bo_502_2_lab");
-    assert_eq!(course.grade(), withheld(&[UncountedUpload]));
-    assert_eq!(course.take("count bo_502_2_lab"), clean(10.0));
+    for (heading, old, new) in [
+        ("username", "bo_502_1_lab", "bo_502_2_lab"),
+        ("username", "Bo lab", "Bo lab v2"),
+        ("username", "L_owl_attempt_2026-03-01-10-00-00", "L_owl_attempt_2026-03-02-10-00-00"),
+        ("GitHub username", "lab2-owl", "lab2-owl-1"),
+    ] {
+        let course = Course::new(&[(old, 5.0)]);
+        fs::remove_dir_all(course.stage.path("in/Bo")).expect("removed");
+        course.stage.set_cell(1, heading, "owl");
+        (0..2).for_each(|row| course.stage.set_cell(row, "submission (2)", old));
+        assert_eq!(course.grade(), clean(5.0), "{old}");
+        course.stage.add_submission(new, 10.0);
+        assert_eq!(course.grade(), withheld(&[UncountedUpload]), "{new}");
+        course.stage.set_cell(1, "submission (2)", new);
+        assert_eq!(course.grade(), withheld(&[UncountedUpload]), "{new}");
+        assert_eq!(course.take(&format!("count {new}")), clean(10.0), "{new}");
+    }
+}
+
+#[test]
+fn a_step_chooses_an_upload_whose_name_has_control_characters() {
+    for name in ["Ada \u{1b}]x two", "Ada \u{1b}[1mtwo", "Ada \u{7}tw\u{202e}o"] {
+        for lab in [vec!["2".to_owned()], Vec::new()] {
+            let mut course = Course::new(&[("Ada zero", 5.0), (name, 10.0)]);
+            course.options.lab = lab;
+            assert_eq!(course.grade(), withheld(&[SeveralSubmissions]));
+            course.stage.take_step(0, &course.stage.shown_questions()[0].steps[0]);
+            assert_eq!(course.grade(), clean(10.0), "{name:?}");
+        }
+    }
 }
 
 #[test]
@@ -259,7 +283,18 @@ fn without_an_assignment_a_step_gives_the_texts_of_the_cells() {
     let mut course = Course::new(&[(FIRST, 5.0), (SECOND, 10.0)]);
     course.options.lab.clear();
     assert_eq!(course.grade(), withheld(&[SeveralSubmissions]));
-    assert_eq!(course.take(&format!("<code>{SECOND}</code>")), clean(10.0));
+    assert!(course.stage.read("out/index.html").contains("In the row of Ada, add <code>"));
+    assert_eq!(course.take(&format!("enter <code>{SECOND}</code>")), clean(10.0));
+}
+
+#[test]
+fn without_an_assignment_a_confirmed_entry_does_not_carry_over_to_other_uploads() {
+    let mut course = Course::new(&[(FIRST, 20.0)]);
+    course.options.lab.clear();
+    assert_eq!(course.enter("late days", "3"), withheld(&[EntryWithoutAssignment]));
+    assert_eq!(course.confirm(), clean(14.0));
+    course.stage.add_submission(FIRST, 10.0);
+    assert_eq!(course.grade(), withheld(&[EntryWithoutAssignment]));
 }
 
 #[test]
