@@ -203,7 +203,9 @@ fn check_missing_previous_entry(
     if before.appends != group.servers[call.to].appends {
         return None;
     }
-    let LogPosition { term, index } = call.conflict?;
+    // The position before the first entry has term 0. Any other term there is the leader's mistake.
+    let start = LogPosition { term: 0, index: prev.index };
+    let LogPosition { term, index } = call.conflict.filter(|conflict| *conflict != start)?;
     let (follower, prev) = (group.name(call.to).to_owned(), describe_entry(prev));
     let instead = match term {
         0 => format!("no valid request has given this server any entry past index {index}"),

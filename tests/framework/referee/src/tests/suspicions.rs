@@ -186,6 +186,16 @@ fn suspicious_behaviour_is_reported_only_when_a_test_fails() {
     }
 }
 
+#[test]
+fn a_follower_is_not_suspected_if_the_leader_gives_a_term_to_index_0() {
+    let mut run = RefereedGroup::new();
+    run.elect(0, 1, (0, 0));
+    run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 0), true);
+    run.exchange_append_entries(0, 2, &append_request(1, (0, 1), &[], 0), true);
+    let found = run.referee.likely_cause_of_failure(Duration::from_millis(500));
+    assert!(found.as_ref().is_none_or(|finding| finding.server != 2), "{found:?}");
+}
+
 /// A server that begins elections but drops its calls sends as little as one without a timer.
 #[test]
 fn a_silent_server_is_not_said_to_have_begun_no_election() {
