@@ -70,7 +70,7 @@ pub(super) fn check_planted_bugs(workspace: &Workspace) {
         if mistake == "shard-served-after-arrival/empty-shard" {
             says(named("explore"), cause);
             says(&format!("{} SECONDS=5", named("shrink")), cause);
-            let part = says("make test-4B SEED=1", &["cause: "]);
+            let part = says("make test-4B SEED=1", &["broken: A group serves a gained shard only"]);
             assert!(part.lines().count() <= 120, "{part}");
         }
     }
