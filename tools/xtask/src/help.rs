@@ -21,7 +21,8 @@ const MAIN_TARGETS: [&str; 9] =
 
 const HOW_TO_EXPLAIN: &str =
     "`make help TARGET=test-{first}` explains one target and its variables.\n";
-const HOW_TO_SEE_ALL: &str = "`make help ALL=1` describes all targets, and the exit codes.\n";
+const HOW_TO_SEE_MORE: &str =
+    "`make help TARGET=next` explains one target, and `make help ALL=1` all of them.\n";
 const EXIT_CODES: &str = "\
 When something fails, make exits with status 2 and prints the status of the command as `Error N`:
   1 a test failed, 2 wrong usage, 3 the build failed, 4 no test matched,
@@ -75,12 +76,10 @@ fn overview(is_complete: bool) -> String {
             replacement_examples(lab.prerequisites())
         );
     }
-    let footer = if is_complete {
-        ["\n", HOW_TO_EXPLAIN, EXIT_CODES]
-    } else {
-        ["", HOW_TO_EXPLAIN, HOW_TO_SEE_ALL]
-    };
-    text + &with_own_examples(&footer.concat())
+    if !is_complete {
+        return text + HOW_TO_SEE_MORE;
+    }
+    text + &with_own_examples(&["\n", HOW_TO_EXPLAIN, EXIT_CODES].concat())
 }
 
 fn row(target: &Target) -> String {
