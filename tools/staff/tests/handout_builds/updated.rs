@@ -32,7 +32,15 @@ pub(super) fn check_updated_workspaces(workspace: &Workspace) {
         run(make.args(["handout", &format!("LAB={}", edition.year()), &out]));
         for lab in scope.students_labs() {
             let sources = folder.path().join(lab.folder()).join("src");
-            copy_solution_into_handout(&clone.path().join(solution_folder(lab)), &sources);
+            let solution = clone.path().join(solution_folder(lab));
+            copy_solution_into_handout(&solution, &sources);
+            // Unit tests are in subfolders, which that function leaves out.
+            let files = read_files_recursively(&solution).into_iter();
+            for (name, bytes) in files.filter(|(name, _)| name.ends_with("tests.rs")) {
+                let file = sources.join(name);
+                fs::create_dir_all(file.parent().expect("a folder")).expect("it can be created");
+                fs::write(file, bytes).expect("it can be written");
+            }
         }
         // An edit makes the update keep the release's example tests.
         let own_tests = folder.path().join(MY_TESTS_FOLDER).join("src/lib.rs");
