@@ -298,7 +298,7 @@ fn log_bytes_match_the_format_version() {
         &[change("head", 1..2, &["a", "bc"]), change("", 0..0, &[])],
     );
     let expected = concat!(
-        r"raft log v5\nSALTSALT",
+        r"raft log v6\nSALTSALT",
         r"SALTSALT\x1a\x00\x00\x00\xf6xjN\x02\x00\x00\x00me",
         r"\x03\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00",
         r"SALTSALT\x00\x00\x00\x00\x00\x00\x00\x00",

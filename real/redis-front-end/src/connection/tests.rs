@@ -126,7 +126,9 @@ async fn pipeline_replies_from(
 async fn completion_order(term: Option<Term>, commands: &[&str], seconds: &[u32]) -> Vec<usize> {
     let times = Arc::new(Mutex::new(seconds.iter().map(|&seconds| seconds * SECOND).collect()));
     let store = SlowStore::<true> { times, term, ..SlowStore::default() };
-    pipeline_replies(store.clone(), commands).await;
+    // In a sharded store, only a server that redirects its clients executes DBSIZE.
+    let dispatcher = dispatcher_with_redirect_option(store.clone(), commands.contains(&"DBSIZE"));
+    pipeline_replies_from(dispatcher, commands).await;
     let left = store.done.lock().expect("not poisoned").clone();
     left.into_iter().map(|left| commands.len() - 1 - left).collect()
 }
