@@ -366,19 +366,21 @@ fn a_controller_that_is_older_than_its_groups_makes_no_change() {
     cluster.run(&["move", "0", "2"]);
     cluster.check();
     let later = cluster.back_up();
+    cluster.check();
     let restore_controller = |cluster: &mut Cluster, from: &TempDir| {
         cluster.groups[0].servers.clear();
         for id in 0..3 {
             copy_directory(&from.path().join(format!("0-{id}")), cluster.groups[0].folder(id));
         }
         cluster.groups[0].restore();
-        // The groups cannot be checked until they have restarted, although a new one could join.
-        let arguments = ["--gid=3", "--controller", &cluster.groups[0].addresses()];
-        let new = Group::start("shardserver", &cluster.groups[0].host, 7300, &arguments);
-        cluster.assert_fails(&["join", "3", &new.addresses()], "uses another controller");
-        cluster.groups[1..].iter_mut().for_each(Group::restart_all);
     };
     restore_controller(&mut cluster, &backup);
+    // Until the groups restart, each is either found to be ahead, or refuses the new controller.
+    let arguments = ["--gid=3", "--controller", &cluster.groups[0].addresses()];
+    let new = Group::start("shardserver", &cluster.groups[0].host, 7300, &arguments);
+    cluster.assert_fails(&["join", "3", &new.addresses()], "Nothing was changed");
+    drop(new);
+    cluster.groups[1..].iter_mut().for_each(Group::restart_all);
     let problem = "that the controller lacks";
     cluster.wait_for_advice(problem);
     let addresses = cluster.groups[2].addresses();
@@ -391,6 +393,7 @@ fn a_controller_that_is_older_than_its_groups_makes_no_change() {
     });
     cluster.assert_fails(&["status"], problem);
     restore_controller(&mut cluster, &later);
+    cluster.groups[1..].iter_mut().for_each(Group::restart_all);
     cluster.check();
 }
 
