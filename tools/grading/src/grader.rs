@@ -10,15 +10,17 @@ use std::{
 };
 
 use futures::future::try_join_all;
-use nix::sys::{
-    resource::{UsageWho, getrusage},
-    time::TimeValLike,
-};
 use run_protocol::{
     Clock, FailureKind, FaultSelection, RunSpec, SearchParameters, Section, TestKind, TraceMode,
     course::{MY_TESTS_SUITE, is_my_test},
 };
-use runner::{bar::Bar, child, machine::describe_resource_shortage, order::new_run_spec, suites};
+use runner::{
+    bar::Bar,
+    child,
+    machine::{cpu_time_of_exited_children, describe_resource_shortage},
+    order::new_run_spec,
+    suites,
+};
 use tempfile::TempDir;
 use tokio::time::{Instant, timeout_at};
 
@@ -453,13 +455,6 @@ impl Grader {
 fn suite_name(planned: &PlannedTest) -> &'static str {
     let is_mine = is_my_test(planned.case.name);
     if is_mine { MY_TESTS_SUITE } else { suites::crate_for_part(planned.case.part) }
-}
-
-/// Returns the total CPU time of all child processes that have exited.
-fn cpu_time_of_exited_children() -> io::Result<Duration> {
-    let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
-    let micros = usage.user_time().num_microseconds() + usage.system_time().num_microseconds();
-    Ok(Duration::from_micros(micros.unsigned_abs()))
 }
 
 /// Builds the specification of a run.

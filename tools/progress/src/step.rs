@@ -6,7 +6,7 @@ use course::Step;
 use milestones::{Milestone, Purpose, Rule, find_test, milestones_of};
 
 use crate::{
-    Attempt, CodeVersion, Outcome, TestRecord, attempts::read_skipped, extra_tests_id,
+    Attempt, CodeVersion, Outcome, SeedCounts, TestRecord, attempts::read_skipped, extra_tests_id,
     first_format::FirstFormat, official_tests_id,
 };
 
@@ -85,6 +85,8 @@ pub struct StepProgress {
     pub step: &'static Step,
     /// The IDs of the rules that the learner has chosen to go on without.
     pub skipped: Vec<String>,
+    /// The seeds on which `make next` has passed the official tests with the present code.
+    pub seed_counts: Option<SeedCounts>,
     code: Option<CodeVersion>,
     tests: Vec<TestRecord>,
     /// The latest check of each milestone that has had one.
@@ -98,7 +100,14 @@ impl StepProgress {
         let (skipped, tests) = (read_skipped(root, step), TestRecord::read_all(root, step));
         let attempt = |milestone| Some((milestone, Attempt::read(root, step, milestone)?));
         let attempts = milestones_of(step).iter().filter_map(attempt).collect();
-        Self { step, skipped, code, tests, attempts, first_format: FirstFormat::read(root, step) }
+        let seed_counts = code.and_then(|code| SeedCounts::read(root, step, code));
+        let first_format = FirstFormat::read(root, step);
+        Self { step, skipped, seed_counts, code, tests, attempts, first_format }
+    }
+
+    /// Returns whether `make next` has yet to run the official tests on further seeds.
+    pub fn needs_more_seeds(&self) -> bool {
+        self.seed_counts.is_none() && !self.is_skipped(&official_tests_id(self.step))
     }
 
     /// Returns the record of a test, if there is one.

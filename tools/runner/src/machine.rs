@@ -8,6 +8,7 @@ use std::{
     env, fs, io,
     panic::{self, PanicHookInfo},
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use nix::{
@@ -15,6 +16,7 @@ use nix::{
     sys::{
         resource::{Resource, UsageWho, getrlimit, getrusage},
         statvfs::statvfs,
+        time::TimeValLike,
     },
     unistd::geteuid,
 };
@@ -222,6 +224,16 @@ pub(crate) fn peak_child_memory() -> u64 {
     let unit = if cfg!(target_os = "macos") { 1 } else { 1024 };
     getrusage(UsageWho::RUSAGE_CHILDREN)
         .map_or(0, |usage| u64::try_from(usage.max_rss()).unwrap_or(0) * unit)
+}
+
+/// Returns the total CPU time of all child processes that have exited.
+///
+/// # Errors
+/// Fails if the system does not report it.
+pub fn cpu_time_of_exited_children() -> io::Result<Duration> {
+    let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
+    let micros = usage.user_time().num_microseconds() + usage.system_time().num_microseconds();
+    Ok(Duration::from_micros(micros.unsigned_abs()))
 }
 
 /// If an error is caused by a lack of resources, describes the lack and its fix.

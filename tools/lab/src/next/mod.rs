@@ -7,6 +7,7 @@
 //! | `check` | decides whether the rules of one milestone hold |
 //! | `requirements` | finds the tests of a milestone, and the rule that a run has broken |
 //! | `runs` | runs their tests on a fixed number of seeds |
+//! | `more_seeds` | runs the official tests on further seeds, before their step is ticked |
 //! | `overlap` | runs tests of real processes together, also across milestones |
 //! | `unit_tests`, `unit_runs` | check the functions of a guided lab, before any simulation |
 //! | `screen` | builds the screen of a task, of a failure, or of the end of a lab |
@@ -14,6 +15,7 @@
 
 mod check;
 mod failed_check;
+mod more_seeds;
 mod overlap;
 mod overview;
 pub(crate) mod requirements;

@@ -1,7 +1,7 @@
 //! Builds the three screens of `lab next`: a task, a failure, and the end of a lab.
 
 use milestones::{Purpose, questions_of};
-use progress::{Mark, Outcome};
+use progress::{Mark, Outcome, SeedCounts};
 use run_protocol::{
     Failure, FailureKind, TestCase,
     course::{Lab, Step},
@@ -215,7 +215,8 @@ fn step_after(lab: &Lab, own: &[&Lab]) -> Row {
     }
 }
 
-/// Lists the milestones that the learner has just reached, and the questions of a finished part.
+/// Lists the milestones that the learner has just reached, and the seeds and the questions of a
+/// finished part.
 fn news(checker: &Checker) -> Vec<Row> {
     let name =
         |NewTick { place, .. }: &NewTick| format!("{} {}", place.number(), place.milestone.title);
@@ -225,12 +226,24 @@ fn news(checker: &Checker) -> Vec<Row> {
         }
         all => all.iter().map(|tick| Label::New.row(format!("[x] {}", name(tick)))).collect(),
     };
+    rows.extend(seeds_of_official_tests(checker));
     let finished =
         checker.new_ticks.iter().rfind(|tick| tick.place.is_last()).map(|it| it.place.step);
     let questions =
         finished.and_then(|step| Some(format!("{}#{}", step.page, questions_of(step)?)));
     rows.extend(questions.map(|section| Label::Think.row(section)));
     rows
+}
+
+/// Says on how many seeds the official tests of the finished parts have passed, if they have seeds.
+fn seeds_of_official_tests(checker: &Checker) -> Option<Row> {
+    let mut steps: Vec<_> = checker.seed_counts.iter().map(|(step, _)| *step).collect();
+    let lab = steps.first()?.lab();
+    steps.sort_by_key(|step| lab.steps().position(|other| other == *step));
+    let names = steps.iter().map(|step| step.name).collect::<Vec<_>>().join(", ");
+    let counts = checker.seed_counts.iter().flat_map(|(_, it)| [it.fewest, it.most]);
+    let text = format!("The official tests of {names} pass on {}.", SeedCounts::of(counts));
+    lab.programs.is_empty().then(|| Label::Note.row(text))
 }
 
 /// Returns the notes that belong on every screen.

@@ -74,6 +74,10 @@ impl JobOutcome {
         self.record.failure.is_none() && !self.fault
     }
 
+    pub(crate) fn wall_time(&self) -> Duration {
+        Duration::try_from_secs_f64(self.record.wall_seconds).unwrap_or_default()
+    }
+
     /// Returns why the run was skipped, if it was. A skipped run has not failed, but proves
     /// nothing.
     pub(crate) fn skip_reason(&self) -> Option<&str> {

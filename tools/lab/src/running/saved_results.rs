@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use milestones::Milestone;
 use progress::{
-    Attempt, Build, CodeVersion, FailingRun, LatestCheck, Outcome, StepProgress, TestRecord,
+    Attempt, Build, CodeVersion, FailingRun, LatestCheck, Outcome, SeedCounts, StepProgress,
+    TestRecord,
 };
 use run_protocol::{
     Clock, TestCase,
@@ -128,6 +129,10 @@ impl SavedResults {
         if let Some(code) = self.code() {
             Attempt { outcome, code }.save(&self.root, step, milestone).ok();
         }
+    }
+
+    pub(crate) fn save_seed_counts(&self, step: &Step, counts: SeedCounts) {
+        self.code().map(|code| counts.save(&self.root, step, code));
     }
 
     /// Saves the check at which `lab next` stops, and returns how often in a row it has failed.

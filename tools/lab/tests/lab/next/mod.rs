@@ -16,7 +16,6 @@ fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
     let (workspace, (milestone, rule, test)) = (Workspace::new(false), rule_of_milestone(1));
     assert_contains_all(&workspace.expect(0, "next 2A --seed=10"), &["milestones reached"]);
     assert_eq!(workspace.seeds_of(&test), [10, 11, 12, 13]);
-    assert_eq!(workspace.seeds_of("TestFirst2A"), [10]);
 
     let later = rule_of_milestone(2).2;
     workspace.edit(RAFT, &source(&format!("{test}:13|{later}:*"), "fail"));
@@ -31,6 +30,28 @@ fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
         ],
     );
     assert_contains_all(&workspace.full_report(&screen), &[rule.id, "skip:   make next ARGS="]);
+}
+
+#[test]
+fn the_official_tests_get_more_seeds_before_their_part_is_ticked() {
+    let workspace = Workspace::new(false);
+    workspace.edit(RAFT, &source("TestSecond2A:17", "hang"));
+    workspace.expect(0, "test 2A --seed=1");
+    assert_contains_all(&workspace.expect(1, "next 2A --seed=10"), &["[>] 6. ", "SEED=17\n"]);
+    assert!(workspace.progress().needs_more_seeds());
+
+    workspace.edit(RAFT, &source("TestSecond2A:2?", "skip"));
+    let counts = "The official tests of 2A pass on 10 to 20 seeds each.";
+    assert_contains_all(&workspace.expect(0, "next 2A --seed=10"), &[counts]);
+    assert_eq!(workspace.seeds_of("TestFirst2A"), Vec::from_iter(10..30));
+    assert_contains_all(&workspace.expect(0, "next 2A"), &[counts]);
+    assert_eq!(workspace.seeds_of("TestFirst2A"), [0; 0]);
+
+    // A pass that `lab test` has saved is only the first seed.
+    workspace.edit(RAFT, "");
+    workspace.expect(0, "test 2A");
+    workspace.expect(0, "next 2A");
+    assert_eq!(workspace.seeds_of("TestFirst2A").len(), 19);
 }
 
 #[test]

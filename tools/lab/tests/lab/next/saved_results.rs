@@ -167,7 +167,7 @@ fn records_of_format_2_are_read_and_those_of_removed_tests_are_dropped() {
     let standing = progress.record("2A", "TestFirst2A").map(|it| progress.standing_of(it));
     assert_eq!(standing, Some(Standing::PassedEarlier));
     workspace.expect(0, "next 2A");
-    assert_eq!(workspace.seeds_of("TestSecond2A"), [77]);
+    assert_eq!(workspace.seeds_of("TestSecond2A")[0], 77);
     assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Passes);
 }
 
