@@ -15,6 +15,8 @@ use crate::{CodeVersion, first_format, folder};
 pub enum Outcome {
     /// The check passed.
     Reached,
+    /// The check passed, but one of its unit tests gave no result.
+    Unchecked,
     /// The check failed, and there is no sign that the learner has begun the task.
     NotBegun,
     /// The check failed after the learner had changed the code, or in a way that suggests a bug.
@@ -24,12 +26,14 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    const ALL: [Self; 4] = [Self::Reached, Self::NotBegun, Self::Failed, Self::Broken];
+    const ALL: [Self; 5] =
+        [Self::Reached, Self::Unchecked, Self::NotBegun, Self::Failed, Self::Broken];
 
     /// Returns the word that stands for the outcome in a file.
     fn keyword(self) -> &'static str {
         match self {
             Self::Reached => "reached",
+            Self::Unchecked => "unchecked",
             Self::NotBegun => "not-begun",
             Self::Failed => "failed",
             Self::Broken => "broken",

@@ -14,6 +14,7 @@ use std::{
 };
 
 use course::{LABS, Lab};
+use milestones::UNIT_TEST_MARK;
 
 use crate::folder;
 
@@ -137,6 +138,9 @@ impl BuildStart {
         files.extend(WORKSPACE_SETTINGS.map(PathBuf::from));
 
         let known = Record::read(&self.root, name).map(|old| old.sources).unwrap_or_default();
+        if let Some(lab) = LABS.iter().find(|lab| lab.suite == name) {
+            files.extend(unit_test_files(&self.root, lab, &files, &known));
+        }
         let mut text = format!("{program}\n");
         for file in files {
             let path = file.to_string_lossy();
@@ -163,6 +167,30 @@ impl BuildStart {
 /// Returns the programs that decide the results of a lab's tests.
 fn programs_of(lab: &Lab) -> impl Iterator<Item = &'static str> + use<> {
     ["lab", lab.suite].into_iter().chain(lab.programs.iter().copied())
+}
+
+/// Returns the files with the unit tests of a guided lab's milestones. They are not among the
+/// `sources` of its suite, but they decide its ticks too. A file that is `known` from the last build
+/// stays in the list after it is deleted, so that its return is noticed.
+fn unit_test_files(
+    root: &Path,
+    lab: &Lab,
+    sources: &[PathBuf],
+    known: &BTreeMap<String, Source>,
+) -> BTreeSet<PathBuf> {
+    let folder = Path::new(lab.solution_folder).join("tests/milestones");
+    let entries = fs::read_dir(root.join(&folder)).into_iter().flatten().flatten();
+    let in_folder = entries.map(|entry| folder.join(entry.file_name()));
+    let is_marked = |file: &PathBuf| {
+        known.contains_key(&*file.to_string_lossy())
+            || fs::read_to_string(root.join(file)).is_ok_and(|text| text.contains(UNIT_TEST_MARK))
+    };
+    let modules = sources.iter().filter(|file| file.starts_with(lab.solution_folder));
+    let beside_code =
+        modules.map(|file| file.with_extension("").join("tests.rs")).filter(is_marked);
+    let earlier = known.keys().map(PathBuf::from).filter(|file| file.starts_with(&folder));
+    let is_source = |file: &PathBuf| file.extension().is_some_and(|kind| kind == "rs");
+    in_folder.chain(earlier).chain(beside_code).filter(is_source).collect()
 }
 
 /// A program, and its sources by their paths from the root of the workspace.

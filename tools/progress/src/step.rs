@@ -26,7 +26,8 @@ pub enum Standing {
 pub enum Mark {
     /// All of its checks have passed.
     Reached,
-    /// The situation of one of its checks does not come about with this design.
+    /// The situation of one of its checks does not come about with this design, or one of its unit
+    /// tests has no result.
     Unchecked,
     /// The learner has chosen to go on without one of its checks.
     Skipped,
@@ -140,7 +141,7 @@ impl StepProgress {
     pub fn standing_of_milestone(&self, milestone: &Milestone) -> Standing {
         let (skipped, required): (Vec<_>, Vec<_>) =
             milestone.rules.iter().partition(|rule| self.is_skipped(rule.id));
-        let last = self.attempts.iter().find(|it| it.0 == milestone).map(|it| it.1);
+        let last = self.attempt_at(milestone);
         // A reached milestone lacks records in format 1, and after an update has added a test.
         let without_record = earlier_if(last.is_some_and(|it| it.outcome == Outcome::Reached));
         let standing = |test: Option<_>| test.map_or(without_record, |test| self.standing_of(test));
@@ -165,10 +166,32 @@ impl StepProgress {
     /// Returns how a milestone is shown once it does not hold the learner back.
     pub fn mark_of(&self, milestone: &Milestone) -> Mark {
         let rules = milestone.rules.iter().filter(|rule| rule.purpose != Purpose::Advice);
+        let is_unchecked = self.tests_of(milestone, rules).any(|test| test.is_unproven)
+            || self.attempt_at(milestone).is_some_and(|it| it.outcome == Outcome::Unchecked);
+        Mark::of(self.step, milestone, &self.skipped, is_unchecked)
+    }
+
+    /// Returns whether a milestone was last checked with other code, and none of its tests has
+    /// failed with the present code.
+    pub fn is_outdated(&self, milestone: &Milestone) -> bool {
+        self.attempt_at(milestone).is_some_and(|it| Some(it.code) != self.code)
+            && !self.tests_of(milestone, milestone.rules).any(|test| self.fails(test))
+    }
+
+    fn attempt_at(&self, milestone: &Milestone) -> Option<Attempt> {
+        self.attempts.iter().find(|it| it.0 == milestone).map(|it| it.1)
+    }
+
+    /// Returns the records of these rules of a milestone, and those of the step's other tests if it
+    /// is the last.
+    fn tests_of(
+        &self,
+        milestone: &Milestone,
+        rules: impl IntoIterator<Item = &'static Rule>,
+    ) -> impl Iterator<Item = &TestRecord> {
+        let is_last = milestone.is_last_of(self.step);
         let of_step = self.official_tests().chain(self.other_extra_tests());
-        let of_step = of_step.filter(|_| milestone.is_last_of(self.step));
-        let mut tests = self.records_of(rules).into_iter().flatten().chain(of_step);
-        Mark::of(self.step, milestone, &self.skipped, tests.any(|test| test.is_unproven))
+        self.records_of(rules).into_iter().flatten().chain(of_step.filter(move |_| is_last))
     }
 
     /// Returns the record of each test of these rules, if it has one.
@@ -273,7 +296,7 @@ pub fn checklist(
         let (mark, remark) = match index.cmp(&current) {
             Ordering::Less => match mark_of(milestone) {
                 Mark::Reached => ('x', ""),
-                Mark::Unchecked => ('?', " (not fully checked for this design)"),
+                Mark::Unchecked => ('?', " (not fully checked)"),
                 Mark::Skipped => (' ', " (open: you skipped a check)"),
             },
             Ordering::Equal => ('>', ""),

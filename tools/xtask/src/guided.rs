@@ -11,7 +11,7 @@ use milestones::{Function, Guide, Milestone, UnitTest, list_by_file, milestones_
 
 use crate::{
     files::list_files_to_copy,
-    original_files::read_text,
+    original_files::{HandoutVersions, read_text},
     screen::{Kind, Label, Row, Screen},
     workspace::{first_step_to_write, is_guided},
 };
@@ -87,10 +87,23 @@ pub fn location_of(root: &Path, lab: &Lab, function: &Function) -> Option<(Strin
 }
 
 /// Returns the unit tests that the milestones of `lab` require, each with its file. There are none
-/// unless `root` is a guided handout.
-pub fn unit_tests_of_milestones(root: &Path, lab: &Lab) -> Vec<(PathBuf, UnitTest)> {
+/// unless `root` is a guided handout. A test that was handed out is required even if it has been
+/// deleted, so the original files are unpacked below `cache`.
+pub fn unit_tests_of_milestones(root: &Path, lab: &Lab, cache: &Path) -> Vec<(PathBuf, UnitTest)> {
+    if !is_guided(root) {
+        return Vec::new();
+    }
+    let mut tests = marked_tests(root, lab);
+    let handout = HandoutVersions::open(root, cache);
+    let mut original = handout.map(|it| marked_tests(&it.original, lab)).unwrap_or_default();
+    original.retain(|(_, old)| tests.iter().all(|(_, own)| own.name != old.name));
+    tests.extend(original);
+    tests
+}
+
+fn marked_tests(root: &Path, lab: &Lab) -> Vec<(PathBuf, UnitTest)> {
     let mut tests = Vec::new();
-    for name in ["src", "tests"].into_iter().filter(|_| is_guided(root)) {
+    for name in ["src", "tests"] {
         let folder = Path::new(lab.solution_folder).join(name);
         let files = list_files_to_copy(&root.join(&folder), &folder, &|_| false);
         let files = files.unwrap_or_default().into_keys();

@@ -162,7 +162,7 @@ fn earlier_step(checker: &Checker, step: &'static Step, is_deferred: bool) -> St
     for (milestone, number) in all.iter().zip(1_usize..) {
         let state = match checker.mark_of(step, milestone) {
             Mark::Reached => continue,
-            Mark::Unchecked => "not fully checked for this design",
+            Mark::Unchecked => "not fully checked",
             Mark::Skipped => "open, because you skipped a check",
         };
         facts.push(format!("milestone {number} is {state}"));

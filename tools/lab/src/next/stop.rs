@@ -39,7 +39,7 @@ impl Stop {
             // Without rules, `make test-PART` alone reaches a milestone.
             _ if had_passed && place.milestone.rules.is_empty() => (true, false),
             Some(Outcome::NotBegun) => (false, last.map(|last| last.code) == code),
-            Some(Outcome::Failed) => (false, false),
+            Some(Outcome::Failed | Outcome::Unchecked) => (false, false),
             None => (false, true),
         };
         let is_task = match &cause {

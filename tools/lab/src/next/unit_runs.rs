@@ -4,7 +4,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     process::Stdio,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use run_protocol::course::Lab;
@@ -13,6 +13,9 @@ use tokio::{io::AsyncReadExt, process::Command, time::timeout};
 
 /// How long the unit tests of one milestone may take. They need a few milliseconds.
 const TIME_MAX: Duration = Duration::from_secs(2);
+/// Once tests that crash or hang have taken this long, no further test starts. A loop in a basic
+/// function would otherwise cost [`TIME_MAX`] in every test.
+const LOST_TIME_MAX: Duration = Duration::from_secs(5);
 /// Limits the tests to 1 GiB, which macOS ignores, and to five seconds of CPU time. That ends an
 /// endless loop even if this process is killed.
 const WITH_LIMITS: &str = "ulimit -d 1048576 2>/dev/null; ulimit -t 5; exec \"$0\" \"$@\"";
@@ -28,15 +31,35 @@ pub(super) struct UnitTestProgram {
     lab_folder: &'static str,
     /// The names of all tests, with their modules.
     paths: Vec<String>,
+    /// The time that processes have taken which have crashed or hung.
+    lost_time: Duration,
 }
 
-/// Why the unit tests have given no result.
+/// Why a unit test has neither passed nor failed.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NoResult {
     CompileError,
-    /// The process has ended during the test with this name, which may be empty.
-    Crashed(String),
-    /// The test with this name, which may be empty, has not ended in time.
-    Hangs(String),
+    Crashes,
+    Hangs,
+    Ignored,
+    Missing,
+    /// Other tests have used up the time.
+    NotRun,
+}
+
+/// The tests that have not passed, by their names.
+#[derive(Default)]
+pub(super) struct Results {
+    pub(super) failed: Vec<(String, Panic)>,
+    pub(super) without_result: Vec<(String, NoResult)>,
+}
+
+impl Results {
+    /// Returns the results of tests that have none, for the same reason.
+    pub(super) fn none_of(names: &[&str], reason: NoResult) -> Self {
+        let without_result = names.iter().map(|name| ((*name).to_owned(), reason)).collect();
+        Self { failed: Vec::new(), without_result }
+    }
 }
 
 /// The panic with which a unit test has failed.
@@ -52,64 +75,73 @@ pub(super) struct Panic {
 }
 
 impl UnitTestProgram {
-    /// Builds the tests of `lab` that cargo's option `target` selects.
-    pub(super) async fn build(
-        root: &Path,
-        lab: &Lab,
-        target: &str,
-    ) -> io::Result<Result<Self, NoResult>> {
+    /// Builds the tests of `lab` that cargo's option `target` selects. Returns `None` if they do not
+    /// compile.
+    pub(super) async fn build(root: &Path, lab: &Lab, target: &str) -> io::Result<Option<Self>> {
         let Some(executable) = build_tests_of_lab(root, lab, target).await? else {
-            return Ok(Err(NoResult::CompileError));
+            return Ok(None);
         };
         let listing = Command::new(&executable).arg("--list").output().await?.stdout;
         let listing = String::from_utf8_lossy(&listing);
         let paths = listing.lines().filter_map(|line| line.strip_suffix(": test"));
         let paths = paths.map(str::to_owned).collect();
-        Ok(Ok(Self {
+        Ok(Some(Self {
             executable,
             folder: root.join(lab.solution_folder),
             lab_folder: lab.solution_folder,
             paths,
+            lost_time: Duration::ZERO,
         }))
     }
 
-    /// Runs the tests with these names. Returns those that fail, and why the rest has no result.
-    pub(super) async fn run(
+    /// Runs the tests with these names. If one crashes or hangs, the rest runs in a new process.
+    pub(super) async fn run(&mut self, names: &[&str]) -> io::Result<Results> {
+        let exists = |name: &&str| self.paths.iter().any(|path| name_of(path) == *name);
+        let (mut waiting, missing): (Vec<_>, Vec<_>) = names.iter().copied().partition(exists);
+        let mut results = Results::none_of(&missing, NoResult::Missing);
+        while !waiting.is_empty() && self.lost_time < LOST_TIME_MAX {
+            let start = Instant::now();
+            let (printed, has_ended) = self.output_of(&waiting, false).await?;
+            let is_complete = has_ended && printed.contains("\ntest result: ");
+            results.failed.extend(self.failures_in(&printed, is_complete).await?);
+            let started: Vec<_> = started_tests(&printed).collect();
+            let ignored = started.iter().filter(|(_, result)| result.starts_with(" ignored"));
+            results.without_result.extend(ignored.map(|it| (it.0.to_owned(), NoResult::Ignored)));
+            if is_complete {
+                return Ok(results);
+            }
+            self.lost_time += start.elapsed();
+            let last = started.last().map_or(waiting[0], |(name, _)| name);
+            let reason = if has_ended { NoResult::Crashes } else { NoResult::Hangs };
+            results.without_result.push((last.to_owned(), reason));
+            waiting.retain(|name| *name != last && started.iter().all(|it| it.0 != *name));
+        }
+        results.without_result.extend(Results::none_of(&waiting, NoResult::NotRun).without_result);
+        Ok(results)
+    }
+
+    /// Returns the failed tests of a process that has printed this.
+    async fn failures_in(
         &self,
-        names: &[&str],
-    ) -> io::Result<(Vec<(String, Panic)>, Option<NoResult>)> {
-        let Some((printed, has_ended)) = self.output_of(names, false).await? else {
-            return Ok((Vec::new(), None));
-        };
-        let is_complete = has_ended && printed.contains("\ntest result: ");
-        let mut found = failures(&printed, self.lab_folder);
+        printed: &str,
+        is_complete: bool,
+    ) -> io::Result<Vec<(String, Panic)>> {
+        let found = failures(printed, self.lab_folder);
+        let failed = started_tests(printed).filter(|(_, result)| result.ends_with("FAILED"));
+        let failed: Vec<_> = failed.map(|(name, _)| name).collect();
         // The program reports its failures only at its end. Only a backtrace, which takes longer
         // than all tests, leads from a panic in a library to the lab.
-        if !is_complete || found.iter().any(|(_, panic)| panic.file.starts_with('/')) {
-            let failed = started_tests(&printed).filter(|(_, result)| result.ends_with("FAILED"));
-            let failed: Vec<_> = failed.map(|(name, _)| name).collect();
-            let (again, _) = self.output_of(&failed, is_complete).await?.unwrap_or_default();
-            found = Some(failures(&again, self.lab_folder))
-                .filter(|it| !it.is_empty())
-                .unwrap_or(found);
+        let needs_backtrace = found.iter().any(|(_, panic)| panic.file.starts_with('/'));
+        if failed.is_empty() || (is_complete && !needs_backtrace) {
+            return Ok(found);
         }
-        let last =
-            started_tests(&printed).last().map(|(name, _)| name.to_owned()).unwrap_or_default();
-        let problem = if has_ended { NoResult::Crashed(last) } else { NoResult::Hangs(last) };
-        Ok((found, (!is_complete).then_some(problem)))
+        let (again, _) = self.output_of(&failed, is_complete).await?;
+        Ok(Some(failures(&again, self.lab_folder)).filter(|it| !it.is_empty()).unwrap_or(found))
     }
 
     /// Returns what the tests with these names print, and whether their process has ended in time.
-    /// Returns `None` if the program has none of them.
-    async fn output_of(
-        &self,
-        names: &[&str],
-        has_backtraces: bool,
-    ) -> io::Result<Option<(String, bool)>> {
-        let paths: Vec<_> = self.paths.iter().filter(|it| names.contains(&name_of(it))).collect();
-        if paths.is_empty() {
-            return Ok(None);
-        }
+    async fn output_of(&self, names: &[&str], has_backtraces: bool) -> io::Result<(String, bool)> {
+        let paths = self.paths.iter().filter(|it| names.contains(&name_of(it)));
         let mut command = Command::new("sh");
         command.args(["-c", WITH_LIMITS]).arg(&self.executable);
         command.args(["--test-threads=1", "--color=never", "--exact"]).args(paths);
@@ -122,7 +154,7 @@ impl UnitTestProgram {
         let (mut child, _group) = family::start(&mut command)?;
         let (mut output, mut printed) = (child.stdout.take().expect("it is piped"), Vec::new());
         let ending = timeout(TIME_MAX, output.read_to_end(&mut printed)).await;
-        Ok(Some((String::from_utf8_lossy(&printed).into_owned(), ending.is_ok())))
+        Ok((String::from_utf8_lossy(&printed).into_owned(), ending.is_ok()))
     }
 }
 

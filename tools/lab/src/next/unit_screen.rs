@@ -12,7 +12,7 @@ use trace::truncate_with_ellipsis;
 
 use super::{
     unit_runs::{NoResult, Panic},
-    unit_tests::{UnitFailure, UnitTests},
+    unit_tests::{UNIT_TESTS_ID, Undecided, UnitFailure, UnitTests},
 };
 use crate::explaining::{failure, source_functions::function_at};
 
@@ -109,15 +109,30 @@ fn field(label: &str, value: &str) -> String {
     wrap(&value, &label, &" ".repeat(label.len()), TERMINAL_COLUMNS)
 }
 
-/// Returns a note if the tests have given no result.
+/// Returns a note if some tests have neither passed nor failed.
 pub(super) fn note(tests: &UnitTests) -> Option<Row> {
-    let named = |name: &str| {
-        if name.is_empty() { "a unit test".into() } else { format!("the unit test `{name}`") }
+    let (Undecided { place, file, name, reason }, others) = tests.undecided.split_first()?;
+    let problem = match reason {
+        NoResult::CompileError => {
+            return Some(Label::Note.row(format!(
+                "`{}` does not compile, so the unit tests check nothing. If you have left our \
+                 design, run `make next ARGS=--skip={UNIT_TESTS_ID}`.",
+                tests.command()
+            )));
+        }
+        NoResult::Crashes => "crashes",
+        NoResult::Hangs => "hangs",
+        NoResult::Ignored => "is ignored",
+        NoResult::Missing => "is missing",
+        NoResult::NotRun => "has not run",
     };
-    let problem = match tests.problem()? {
-        NoResult::CompileError => format!("`{}` does not compile", tests.command()),
-        NoResult::Crashed(name) => named(name) + " crashes",
-        NoResult::Hangs(name) => named(name) + " hangs",
+    let more = match others.len() {
+        0 => String::new(),
+        1 => " One more test has no result.".to_owned(),
+        count => format!(" {count} more tests have no result."),
     };
-    Some(Label::Note.row(format!("{problem}, so only the simulation decides")))
+    let (file, number) = (file.display(), place.number());
+    Some(Label::Note.row(format!(
+        "The unit test `{name}` of {file} {problem}, so {number} is not fully checked.{more}"
+    )))
 }

@@ -9,13 +9,14 @@ use milestones::{Function, UnitTest};
 use run_protocol::{course::Lab, shell::variables_for_make_command};
 use runner::{
     build::command_for_tests_of_lab,
+    suites,
     workspace::{self, Unwritten},
 };
 
 use super::{
     requirements::Place,
     status_line::StatusLine,
-    unit_runs::{NoResult, Panic, UnitTestProgram},
+    unit_runs::{NoResult, Panic, Results, UnitTestProgram},
 };
 use crate::explaining::source_functions::function_at;
 
@@ -33,9 +34,19 @@ pub(super) struct UnitTests {
     waiting: Vec<(PathBuf, UnitTest)>,
     /// The option with which cargo selects the tests, such as `--lib`.
     target: String,
-    /// `None` until a test is needed. After an error, no further test runs.
-    program: Option<Result<UnitTestProgram, NoResult>>,
+    /// `None` until a test is needed, and `Some(None)` if the tests do not compile.
+    program: Option<Option<UnitTestProgram>>,
     failures: Vec<UnitFailure>,
+    /// The tests that keep their milestones from being fully checked.
+    pub(super) undecided: Vec<Undecided>,
+}
+
+/// A unit test that has neither passed nor failed.
+pub(super) struct Undecided {
+    pub(super) place: Place,
+    pub(super) file: PathBuf,
+    pub(super) name: String,
+    pub(super) reason: NoResult,
 }
 
 /// A unit test that has failed.
@@ -70,7 +81,9 @@ impl UnitTests {
     pub(super) fn find(lab: &'static Lab) -> Option<Self> {
         let variable = format!(" {}=", lab.solution.to_uppercase());
         let root = workspace::find_root()?;
-        let waiting = workspace::unit_tests_of_milestones(&root, lab);
+        // The build driver has unpacked the handout's original files in this folder.
+        let cache = suites::folder().ok()?.with_file_name("xtask");
+        let waiting = workspace::unit_tests_of_milestones(&root, lab, &cache);
         let mut folders = waiting.first()?.0.strip_prefix(lab.solution_folder).ok()?.iter();
         let target = match (folders.next()?, folders.next()?.to_str()?) {
             (folder, name) if folder == "tests" => {
@@ -78,18 +91,14 @@ impl UnitTests {
             }
             _ => "--lib".to_owned(),
         };
-        let tests = Self { root, lab, waiting, target, program: None, failures: Vec::new() };
+        let (failures, undecided) = (Vec::new(), Vec::new());
+        let tests = Self { root, lab, waiting, target, program: None, failures, undecided };
         (!variables_for_make_command().contains(&variable)).then_some(tests)
     }
 
     /// Returns the command with which the learner can run the tests.
     pub(super) fn command(&self) -> String {
         command_for_tests_of_lab(&self.root, self.lab, &self.target)
-    }
-
-    /// Returns why the tests have stopped deciding anything, if they have.
-    pub(super) fn problem(&self) -> Option<&NoResult> {
-        self.program.as_ref()?.as_ref().err()
     }
 
     /// Runs the tests of these milestones, up to the first with a function that is not written, and
@@ -126,11 +135,14 @@ impl UnitTests {
             status.show("building the unit tests");
             self.program = Some(UnitTestProgram::build(&self.root, self.lab, &self.target).await?);
         }
-        let Some(Ok(program)) = &self.program else { return Ok(()) };
         let names: Vec<_> = tests.iter().map(|(_, test)| test.name.as_str()).collect();
-        let (failed, problem) = program.run(&names).await?;
-        if let Some(problem) = problem {
-            self.program = Some(Err(problem));
+        let Results { failed, without_result } = match &mut self.program {
+            Some(Some(program)) => program.run(&names).await?,
+            _ => Results::none_of(&names, NoResult::CompileError),
+        };
+        for (name, reason) in without_result {
+            let file = tests.iter().find(|it| it.1.name == name).map(|it| it.0.clone());
+            self.undecided.push(Undecided { place, file: file.unwrap_or_default(), name, reason });
         }
         for (file, test) in tests {
             let Some((_, panic)) = failed.iter().find(|(name, _)| *name == test.name) else {

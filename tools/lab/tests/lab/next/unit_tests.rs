@@ -1,9 +1,9 @@
 //! Tests how `lab next` uses the unit tests of a guided lab. They are real, but the simulation is a
 //! stand-in, and so is cargo, which only calls the compiler.
 
-use std::{fs, os::unix::fs::PermissionsExt};
+use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
-use progress::Standing;
+use progress::{Mark, Standing};
 use test_support::{assert_contains_all, unwrapped};
 
 use super::stand_in::{RAFT, Workspace, rule_of_milestone, source};
@@ -166,18 +166,65 @@ fn a_new_task_shows_a_failed_run_of_the_present_code_unless_it_reaches_a_todo() 
 }
 
 #[test]
-fn the_simulation_decides_if_the_unit_tests_give_no_result() {
-    for (tick, note) in [
-        ("missing()", "` does not compile"),
-        ("std::process::exit(0)", "the unit test `direct` crashes"),
-        ("loop { std::thread::park() }", "the unit test `direct` hangs"),
-    ] {
+fn a_test_that_crashes_or_hangs_costs_its_own_tick_and_hides_no_other_failure() {
+    let first = rule_of_milestone(0).0;
+    for (bug, note) in [("std::process::exit(0)", "crashes"), ("std::thread::park()", "hangs")] {
         let workspace = guided_workspace();
-        edit(&workspace, tick, "", "");
+        let tests = TESTS.replace("println!(\"input: now = 1\")", bug);
+        workspace.write("raft/tests/milestones/main.rs", &tests);
+        edit(&workspace, "now + 1", "TERM.set(1);", "");
+        let note =
+            format!("`direct` of raft/tests/milestones/main.rs {note}, so 2A.1 is not fully");
         let screen = unwrapped(&workspace.expect(0, "next 2A"));
-        assert_contains_all(&screen, &[note, "all 6 milestones reached"]);
-        assert_eq!(screen.matches("only the simulation decides").count(), 1, "{screen}");
+        assert_contains_all(&screen, &[&note, "election: milestone 1 is not fully checked"]);
+        assert_eq!(workspace.progress().mark_of(first), Mark::Unchecked);
+
+        // This fails `indirect`, which runs after `direct`.
+        edit(&workspace, "now + 2", "TERM.set(1);", "");
+        assert_contains_all(&workspace.expect(1, "next 2A"), &["`next_deadline` in "]);
+        edit(&workspace, "now + 1", "TERM.set(7);", "");
+        assert_contains_all(&workspace.expect(1, "next 2A"), &["`observe_term` in "]);
     }
+}
+
+#[test]
+fn a_test_that_is_ignored_or_deleted_or_does_not_compile_earns_no_tick() {
+    let (workspace, second) = (guided_workspace(), rule_of_milestone(1).0);
+    let pack = "mkdir -p tools/grading && tar czf tools/grading/given.tar.gz raft";
+    let packed = Command::new("sh").args(["-c", pack]).current_dir(workspace.root()).status();
+    assert!(packed.expect("there is a shell").success());
+    edit(&workspace, "now + 1", "TERM.set(1);", "");
+    let without_later = TESTS.split_once("// milestone: 2A win").expect("the mark exists").0;
+    for (tests, note) in [
+        (&*TESTS.replace("fn later", "#[ignore]\nfn later"), "is ignored, so 2A.2 is not"),
+        (without_later, "`later` of raft/tests/milestones/main.rs is missing, so 2A.2 is not"),
+        (&TESTS.replace("::TERM", "::MISSING"), "` does not compile"),
+    ] {
+        for (tests, note, mark) in
+            [(tests, note, Mark::Unchecked), (TESTS, "all 6 milestones reached", Mark::Reached)]
+        {
+            workspace.write("raft/tests/milestones/main.rs", tests);
+            assert_ne!(workspace.progress().standing_of_milestone(second), Standing::Passes);
+            workspace.build();
+            assert_contains_all(&unwrapped(&workspace.expect(0, "next 2A")), &[note]);
+            assert_eq!(workspace.progress().mark_of(second), mark, "{note}");
+        }
+    }
+}
+
+#[test]
+fn a_broken_milestone_is_outdated_once_the_code_has_changed() {
+    let (workspace, second) = (guided_workspace(), rule_of_milestone(1).0);
+    for (observe_term, status) in [("TERM.set(1);", 0), ("TERM.set(7);", 1)] {
+        edit(&workspace, "now + 1", observe_term, "");
+        workspace.expect(status, "next 2A");
+    }
+    assert!(!workspace.progress().is_outdated(second));
+    edit(&workspace, "now + 1", "TERM.set(1); // Repaired.", "");
+    assert!(workspace.progress().is_outdated(second));
+    workspace.edit(RAFT, &source(&format!("{}:*", rule_of_milestone(1).2), "fail"));
+    workspace.expect(1, &format!("test {}", rule_of_milestone(1).2));
+    assert!(!workspace.progress().is_outdated(second));
 }
 
 #[test]
