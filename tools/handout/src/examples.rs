@@ -9,6 +9,13 @@ use crate::{Error, Files, HandoutScope, Lab, manifest, markers::rename_steps};
 
 const EXAMPLE_TESTS_FOLDER: &str = "tests/suites/my-tests/src";
 
+/// The file that passes the solutions to the harnesses. Unlike the rest of its crate, it is provided.
+pub(crate) const MY_TESTS_MAIN_FILE: &str = "tests/suites/my-tests/src/main.rs";
+
+/// The files that have lines for single examples.
+const FILES_WITH_EXAMPLE_LINES: [&str; 2] =
+    ["tests/suites/my-tests/src/lib.rs", MY_TESTS_MAIN_FILE];
+
 /// The example modules, each with the lab that it tests.
 const EXAMPLES: [(&str, Lab); 6] = [
     ("lab_1", Lab::MAPREDUCE),
@@ -37,10 +44,11 @@ pub fn remove_examples(
     for name in &removed {
         files.remove(&Path::new(EXAMPLE_TESTS_FOLDER).join(format!("{name}.rs")));
     }
-    let Some(library) = files.get_mut(&Path::new(EXAMPLE_TESTS_FOLDER).join("lib.rs")) else {
-        return;
-    };
-    *library = without_modules(library, &removed);
+    for path in FILES_WITH_EXAMPLE_LINES {
+        if let Some(source) = files.get_mut(Path::new(path)) {
+            *source = without_examples(source, &removed);
+        }
+    }
 }
 
 /// Moves Raft's example tests to the steps of `edition`, by editing the rows of their table.
@@ -57,13 +65,21 @@ pub(crate) fn name_tests_for_edition(files: &mut Files, edition: Edition) {
     *example = source.split_inclusive('\n').map(rename).collect::<String>().into();
 }
 
-/// Returns the `lib.rs` of `my-tests` without the lines that mention these modules.
-fn without_modules(library: &[u8], removed: &[&str]) -> Vec<u8> {
-    let text = String::from_utf8_lossy(library);
-    // Each example has one line that declares it, and one that adds its tests.
+/// Returns the example for which `line` exists. Such a line declares the example's module, adds its
+/// tests, or calls the suite of its lab.
+fn example_of_line(line: &str) -> Option<(&'static str, Lab)> {
+    EXAMPLES.into_iter().find(|(name, lab)| {
+        let suite = lab.suite_crate_name().replace('-', "_");
+        line.contains(name) || line.trim_start().starts_with(&suite)
+    })
+}
+
+/// Returns `source` without the lines for these examples.
+fn without_examples(source: &[u8], removed: &[&str]) -> Vec<u8> {
+    let text = String::from_utf8_lossy(source);
     let mut lines: Vec<&str> = Vec::new();
     for line in text.lines() {
-        if removed.iter().any(|name| line.contains(name)) {
+        if example_of_line(line).is_some_and(|(name, _)| removed.contains(&name)) {
             lines.pop_if(|above| above.trim_start().starts_with("#[cfg("));
         } else {
             lines.push(line);
@@ -94,16 +110,18 @@ pub(crate) fn make_labs_optional(files: &mut Files, scope: &HandoutScope) -> Res
         }
         manifest["dependencies"].as_table_mut().into_iter().for_each(toml_edit::Table::fmt);
     })?;
-    let library = files.entry(folder.join("lib.rs")).or_default();
-    let mut gated = String::new();
-    for line in String::from_utf8_lossy(library).split_inclusive('\n') {
-        if let Some((_, lab)) = EXAMPLES.iter().find(|(name, _)| line.contains(name)) {
-            let indentation = &line[..line.len() - line.trim_start().len()];
-            let feature = lab.course_table_entry().my_tests_feature();
-            gated += &format!("{indentation}#[cfg(feature = {feature:?})]\n");
+    for path in FILES_WITH_EXAMPLE_LINES {
+        let source = files.entry(path.into()).or_default();
+        let mut gated = String::new();
+        for line in String::from_utf8_lossy(source).split_inclusive('\n') {
+            if let Some((_, lab)) = example_of_line(line) {
+                let indentation = &line[..line.len() - line.trim_start().len()];
+                let feature = lab.course_table_entry().my_tests_feature();
+                gated += &format!("{indentation}#[cfg(feature = {feature:?})]\n");
+            }
+            gated += line;
         }
-        gated += line;
+        *source = gated.into();
     }
-    *library = gated.into();
     Ok(())
 }

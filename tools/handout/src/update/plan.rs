@@ -12,8 +12,8 @@ use super::{
     started::{StartedHandout, is_same},
 };
 use crate::{
-    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, editors, remove_examples,
-    rules::HAND_IN_PAGE, white_box,
+    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, editors,
+    examples::MY_TESTS_MAIN_FILE, remove_examples, rules::HAND_IN_PAGE, white_box,
 };
 
 /// The files that are the student's once they have been edited, because no build depends on them.
@@ -128,8 +128,8 @@ impl Plan {
     }
 }
 
-/// Returns whether `path` belongs to the code that the course provides inside a lab's crate.
+/// Returns whether `path` belongs to the code that the course provides inside a student's crate.
 fn is_provided(path: &Path) -> bool {
     let mut provided = Lab::ALL.iter().flat_map(|lab| lab.course_table_entry().provided_paths());
-    provided.any(|provided| path.starts_with(provided))
+    path == Path::new(MY_TESTS_MAIN_FILE) || provided.any(|provided| path.starts_with(provided))
 }

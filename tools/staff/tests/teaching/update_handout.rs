@@ -35,7 +35,7 @@ fn the_work_survives_an_update_that_stops_and_is_repeated() {
     let folder = earlier_handout(
         HandoutScope::blank(Lab::KVRAFT),
         "for file in raft/src/lib.rs kvraft/src/lib.rs labrpc/src/lib.rs labrpc/src/gone.rs \
-            kvraft/tests/lab.rs; do
+            kvraft/tests/lab.rs tests/suites/my-tests/src/main.rs; do
             echo '// old' >> $file
         done
         echo '# old' | tee -a Cargo.toml kvraft/Cargo.toml policy.toml Makefile
@@ -66,7 +66,7 @@ fn the_work_survives_an_update_that_stops_and_is_repeated() {
 
     assert_eq!(work(), before);
     assert_eq!(
-        shell(folder, "grep -rlE '^(//|#) old' raft labrpc kvraft/tests Makefile || true"),
+        shell(folder, "grep -rlE '^(//|#) old' raft labrpc kvraft/tests tests Makefile || true"),
         ""
     );
     assert_eq!(shell(folder, "find before-update -type f"), "before-update/labrpc/src/lib.rs\n");
