@@ -9,30 +9,31 @@
 
 #![warn(clippy::disallowed_methods)]
 
-mod generic;
 mod inside;
 pub mod interface;
 mod solution;
 
-pub use generic::GenericTest;
-pub use kvraft_tests::{ELECTION_TIMEOUT, Settings, check_appends, text_to_append};
-pub use solution::LinkedSolution;
+pub use kvraft_tests::*;
+pub use solution::Harness;
 
-use kvraft::KvServer;
+// The tests in `inside` also run on the real servers, so they take these names from the crate.
 #[cfg(feature = "inside")]
 use kvraft::{Kv, kv::Command};
 
-/// The harness of one test, with a group of servers of type `S`.
-pub type Harness<S> = kvraft_tests::Harness<LinkedSolution<S>>;
+/// Returns server `i`, which must be running.
+#[cfg(feature = "inside")]
+#[track_caller]
+fn server(cfg: &Config, i: usize) -> kvraft::KvServer {
+    cfg.server(i).downcast::<kvraft::KvServer>().clone()
+}
 
-/// The harness of the key/value service. The name is the course's.
-pub type Config = Harness<KvServer>;
-
-/// A clerk whose calls a test can record. Its method `inner_clerk` returns the solution's own type.
-pub type Client = kvraft_tests::Client<LinkedSolution<KvServer>>;
+/// Makes [`Config`] and [`GenericTest`] run on the crate `kvraft`.
+pub fn register() {
+    kvraft_tests::register(&solution::LinkedSolution);
+}
 
 /// The tests of Lab 3, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    solution::register();
+    register();
     [kvraft_tests::cases(), inside::cases()].concat()
 }

@@ -1,25 +1,21 @@
 //! Puts the solution's servers and clerks behind the traits through which the tests call them.
 
-use std::{any::Any, marker::PhantomData};
+use std::marker::PhantomData;
 
 use clients::{OpaqueCall, opaque_call};
 use cluster::{Opaque, ServerHandle, link_server};
 use kvraft::{KvClerk, KvServer};
-use kvraft_tests::{Adapter, KvSolution, Solution};
+use kvraft_tests::{Adapter, Config, Settings};
 use labrpc::End;
 use raft::{Persister, ServerId};
+use simulator::Sim;
 
 use crate::interface::{Clerk, Server};
 
-/// The service whose servers have the type `S`.
-#[derive(Debug)]
-pub struct LinkedSolution<S>(PhantomData<fn() -> S>);
+/// The solution in the crate `kvraft`.
+pub(crate) struct LinkedSolution;
 
-pub(crate) fn register() {
-    kvraft_tests::register(LinkedSolution::<KvServer>::adapter());
-}
-
-impl<S: Server> Adapter for LinkedSolution<S> {
+impl Adapter for LinkedSolution {
     fn start_server(
         &self,
         peers: &[End],
@@ -27,8 +23,7 @@ impl<S: Server> Adapter for LinkedSolution<S> {
         persister: Persister,
         maxraftstate: Option<usize>,
     ) -> ServerHandle {
-        let peers = peers.iter().map(End::client).collect();
-        link_server(S::start(peers, me, persister, maxraftstate), S::raft, S::services, S::kill)
+        start_server::<KvServer>(peers, me, persister, maxraftstate)
     }
 
     fn new_clerk(&self, servers: &[End]) -> Box<dyn kvraft_tests::Clerk> {
@@ -36,25 +31,26 @@ impl<S: Server> Adapter for LinkedSolution<S> {
     }
 }
 
-impl<S: Server> Solution for LinkedSolution<S> {
-    type Server = S;
+/// Runs the servers of another service, which have the type `S`.
+pub struct Harness<S>(PhantomData<S>);
 
-    fn adapter() -> &'static dyn Adapter {
-        &Self(PhantomData)
-    }
-
-    fn from_handle(handle: ServerHandle) -> S {
-        handle.downcast::<S>().clone()
+impl<S: Server> Harness<S> {
+    /// Like [`Config::new`], but starts servers of the type `S`. Create their clerks from
+    /// [`Config::allocate_clerk_endpoints`].
+    #[allow(clippy::new_ret_no_self, reason = "all services have the same type of harness")]
+    pub fn new(sim: &Sim, settings: Settings) -> Config {
+        Config::new(sim, settings.with_service(start_server::<S>))
     }
 }
 
-impl KvSolution for LinkedSolution<KvServer> {
-    type Clerk = KvClerk;
-
-    fn inner_clerk(clerk: &mut dyn kvraft_tests::Clerk) -> &mut KvClerk {
-        let clerk: &mut dyn Any = clerk;
-        clerk.downcast_mut::<LinkedClerk>().expect("`new_clerk` has created it").0.get_mut()
-    }
+fn start_server<S: Server>(
+    peers: &[End],
+    me: ServerId,
+    persister: Persister,
+    maxraftstate: Option<usize>,
+) -> ServerHandle {
+    let peers = peers.iter().map(End::client).collect();
+    link_server(S::start(peers, me, persister, maxraftstate), S::raft, S::services, S::kill)
 }
 
 struct LinkedClerk(Opaque<KvClerk>);

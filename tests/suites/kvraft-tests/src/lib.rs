@@ -1,7 +1,7 @@
 //! Lab 3: harness, the 23 official tests, extra tests, and scenarios.
 //!
-//! * [`Harness`], or `Config` in a test, starts, crashes and partitions the servers of the
-//!   key/value service, or of any other service on Raft.
+//! * [`Config`] starts, crashes and partitions the servers of the key/value service, or of any
+//!   other service on Raft. The harness of Lab 4A builds on it.
 //! * [`Client`] is a clerk whose calls the tests can record: `get`, `put`, `append` and `check`.
 //! * [`GenericTest`] is the body of most official tests. Clients work while the configured faults
 //!   happen.

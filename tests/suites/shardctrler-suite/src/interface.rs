@@ -132,13 +132,8 @@ mod calls {
 }
 
 /// Converts the solution's configuration to that of the tests.
-pub(crate) fn to_common(config: &Config) -> common::Config {
-    common::Config { num: config.num, shards: config.shards, groups: config.groups.clone() }
-}
-
-/// Converts a configuration of the tests to that of the solution.
-pub(crate) fn from_common(config: common::Config) -> Config {
-    Config { num: config.num, shards: config.shards, groups: config.groups }
+pub(crate) fn to_common(config: Config) -> common::Config {
+    common::Config { num: config.num, shards: config.shards, groups: config.groups }
 }
 
 /// Converts each return type that a solution's Join, Leave and Move may have into `Answer`, the

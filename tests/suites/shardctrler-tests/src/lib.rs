@@ -1,9 +1,9 @@
 //! Lab 4A: harness, the two official tests, and extra tests.
 //!
-//! * [`Harness`], or `Config` in a test, starts, crashes and partitions the controller's servers.
+//! * [`Config`] runs the controller's servers on the harness of Lab 3.
 //! * [`Client`] is a clerk. [`group`] and its siblings build the arguments of its joins.
 //! * [`check_groups_and_balance`] and the related functions check a configuration as the course's
-//!   tests do. [`Harness::check_config_history`] compares the configurations of all servers.
+//!   tests do. [`Config::check_config_history`] compares the configurations of all servers.
 //!
 //! This crate must not depend on any lab, so that an edit does not recompile it. It calls a
 //! solution through [`Adapter`], which the crate `shardctrler-suite` implements. Start reading at

@@ -3,15 +3,14 @@
 
 use kvraft::{service::Reply, session::Request};
 use labrpc::Service;
-use shardctrler::{Command, Config as Configuration, ConfigNum, Refusal};
+use shardctrler::{Command, Config as Configuration, Refusal};
+use shardkv_tests::ConfigurationLookup;
 
 /// The name of the service that a controller's clerk calls.
 const CONTROLLER_SERVICE_NAME: &str = "Rsm";
 
-/// Returns a service that answers every Query by calling `config`.
-pub(super) fn query_service(
-    config: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
-) -> Service {
+/// Returns a service that answers every Query by calling `lookup`.
+pub(super) fn query_service(lookup: ConfigurationLookup) -> Service {
     Service::new(CONTROLLER_SERVICE_NAME, move |_context, request: Request<Command>| {
         let Command::Query { num } = request.command else {
             panic!(
@@ -19,7 +18,8 @@ pub(super) fn query_service(
                 request.command
             );
         };
-        let config = config(num);
+        let found = lookup(num);
+        let config = Configuration { num: found.num, shards: found.shards, groups: found.groups };
         async move { Ok(Reply::Done(Ok::<_, Refusal>(config))) }
     })
 }

@@ -15,27 +15,17 @@ pub mod interface;
 mod solution;
 mod views;
 
-pub use shardkv_tests::{
-    AppenderSettings, Appenders, ExpectedValues, RandomOpClients, SERVERS_PER_GROUP, Settings,
-    join_first_group_and_put_ten_keys,
-};
+pub use shardkv_tests::*;
 pub use solution::LinkedSolution;
 
-/// The harness of one test. It returns the solution's own servers and configurations.
-pub type Config = shardkv_tests::Harness<LinkedSolution>;
-
-/// A clerk whose calls a test can record.
-pub type Client = shardkv_tests::Client<LinkedSolution>;
-
-/// The servers that replicate the same shards.
-pub type Group = shardkv_tests::Group<LinkedSolution>;
-
-/// A list of configurations that replaces the controller.
-pub type ScriptedController = shardkv_tests::Script<LinkedSolution>;
+/// Makes [`Config`] run on the crates `shardkv` and `shardctrler`.
+pub fn register() {
+    shardctrler_suite::register();
+    shardkv_tests::register(&LinkedSolution);
+}
 
 /// The tests of Lab 4B, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    shardctrler_tests::register(&shardctrler_suite::LinkedSolution);
-    shardkv_tests::register(&LinkedSolution);
+    register();
     shardkv_tests::cases()
 }

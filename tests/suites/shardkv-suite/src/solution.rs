@@ -5,7 +5,7 @@ use cluster::{Opaque, ServerHandle, link_server};
 use labrpc::End;
 use shardctrler_tests::common::ConfigNum;
 use shardkv::ShardKvServer;
-use shardkv_tests::{Adapter, MakeEnd, Place, Solution};
+use shardkv_tests::{Adapter, MakeEnd, Place};
 
 use crate::{
     interface::{self, Clerk, Server},
@@ -16,11 +16,10 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub struct LinkedSolution;
 
-type Controller = shardctrler_suite::LinkedSolution;
-
 impl Adapter for LinkedSolution {
     fn start_server(&self, place: Place) -> ServerHandle {
-        Self::to_handle(Server::start(interface::convert_place(place)))
+        let server: ShardKvServer = Server::start(interface::convert_place(place));
+        link_server(server, Server::raft, Server::services, Server::kill)
     }
 
     fn new_clerk(&self, controller: &[End], make_end: MakeEnd) -> Box<dyn shardkv_tests::Clerk> {
@@ -45,26 +44,7 @@ impl Adapter for LinkedSolution {
 
     #[cfg(feature = "inside")]
     fn query_service(&self, lookup: shardkv_tests::ConfigurationLookup) -> Option<labrpc::Service> {
-        let lookup =
-            move |num| <Controller as shardctrler_tests::Solution>::from_common(lookup(num));
         Some(crate::controller_protocol::query_service(lookup))
-    }
-}
-
-impl Solution for LinkedSolution {
-    type Controller = Controller;
-    type Server = ShardKvServer;
-
-    fn adapter() -> &'static dyn Adapter {
-        &Self
-    }
-
-    fn from_handle(handle: ServerHandle) -> ShardKvServer {
-        handle.downcast::<ShardKvServer>().clone()
-    }
-
-    fn to_handle(server: ShardKvServer) -> ServerHandle {
-        link_server(server, Server::raft, Server::services, Server::kill)
     }
 }
 

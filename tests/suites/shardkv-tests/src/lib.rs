@@ -1,8 +1,8 @@
 //! Lab 4B: harness, the 13 official tests, and extra tests.
 //!
-//! * [`Harness`], or `Config` in a test, has a controller and groups that join, leave, crash and settle.
+//! * [`Config`] has a controller and groups that join, leave, crash and settle.
 //!   The course's tests have three groups, and [`Settings::with_groups`] takes any other number.
-//! * [`Script`] replaces the controller with a list of configurations.
+//! * [`ScriptedController`] replaces the controller with a list of configurations.
 //! * [`Client`] is a clerk, and [`ExpectedValues`] holds the expected values of a test's keys.
 //!   [`AppenderSettings`] and [`RandomOpClients`] run background clients while shards move.
 //!
@@ -26,7 +26,8 @@ use std::time::Duration;
 
 use simulator::Case;
 
-/// Returns the tests of Lab 4B, in the course's order. They run on the [`RegisteredSolution`].
+/// Returns the tests of Lab 4B, in the course's order. They run on the solution that was passed to
+/// [`register`], and on the controller that was passed to [`shardctrler_tests::register`].
 pub fn cases() -> Vec<Case> {
     [&official::cases(), &extra::cases(), &scenarios::cases(), fixtures::CASES].concat()
 }

@@ -12,14 +12,9 @@ use clients::{OpaqueCall, opaque_call};
 use cluster::{Opaque, ServerHandle};
 use futures::FutureExt;
 use kv_cluster::{Command, Kv, KvClerk, KvServer};
-use kvraft::session::ExactlyOnce;
-use kvraft_durable::DurableRsm;
-use kvraft_tests::{Adapter, Clerk, KvSolution, Settings, Solution, text_to_append};
+use kvraft_tests::{Adapter, Clerk, Client, Config, Settings, text_to_append};
 use labrpc::End;
-use raft::{Persister, Raft, ServerId};
-
-type Config = kvraft_tests::Harness<Store>;
-type Client = kvraft_tests::Client<Store>;
+use raft::{Persister, ServerId};
 
 fn main() -> ExitCode {
     disk_suites::use_simulated_disks();
@@ -47,37 +42,10 @@ impl Adapter for Store {
     }
 }
 
-impl Solution for Store {
-    type Server = Server;
-
-    fn adapter() -> &'static dyn Adapter {
-        &Store
-    }
-
-    fn from_handle(handle: ServerHandle) -> Server {
-        Server(handle.downcast::<KvServer>().clone())
-    }
-}
-
-impl KvSolution for Store {
-    type Clerk = dyn Clerk;
-
-    fn inner_clerk(clerk: &mut dyn Clerk) -> &mut dyn Clerk {
-        clerk
-    }
-}
-
-/// A real server with the methods that the white-box tests call on the lab's server.
-struct Server(KvServer);
-
-impl Server {
-    fn raft(&self) -> &Raft {
-        self.0.raft().lab()
-    }
-
-    fn rsm(&self) -> &DurableRsm<ExactlyOnce<Kv>> {
-        self.0.rsm()
-    }
+/// Returns server `i`, which must be running.
+#[track_caller]
+fn server(cfg: &Config, i: usize) -> KvServer {
+    cfg.server(i).downcast::<KvServer>().clone()
 }
 
 struct LinkedClerk(Opaque<KvClerk>);

@@ -19,7 +19,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::{Config, Settings, text_to_append};
+use crate::{Config, Settings, server, text_to_append};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestRedisClients3A" redis_3a "Test: Redis clients, servers crash and are cut off (3A)";
@@ -106,8 +106,8 @@ impl RedisFrontEnds {
     /// Starts the Redis front end of server `i`.
     fn start_front_end(&self, i: usize) {
         let (server, (_, group)) =
-            (self.cfg.server(i), self.cfg.allocate_clerk_endpoints(&self.cfg.all_server_ids()));
-        self.open.lock()[i] = Some((KvFrontEnd::new(&server.0, group), JoinSet::new()));
+            (server(&self.cfg, i), self.cfg.allocate_clerk_endpoints(&self.cfg.all_server_ids()));
+        self.open.lock()[i] = Some((KvFrontEnd::new(&server, group), JoinSet::new()));
     }
 
     /// Crashes a random server, or cuts it off from the other servers.

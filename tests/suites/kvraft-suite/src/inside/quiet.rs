@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use cluster::views::status;
 use futures::future::join_all;
 
 use crate::{Client, Config};
@@ -31,7 +30,7 @@ pub(super) async fn wait_for_raft_status(
 ) {
     cfg.skip_unless_status_is_reported();
     let server = cfg.server(i);
-    while !status(server.raft()).is_some_and(|status| reached(&status)) {
+    while !server.status().is_some_and(|status| reached(&status)) {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }

@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use cluster::views::status;
 use futures::future::join;
 use kvraft::{
     StateMachine,
@@ -21,7 +20,7 @@ use super::{
     quiet::{cut_off_leader, wait_for_raft_status},
     waiting::check_reply_is_not_leader,
 };
-use crate::{Client, Command, Config, Kv, Settings};
+use crate::{Client, Command, Config, Kv, Settings, server};
 
 /// How long a group may take to elect a leader and carry a request out.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -153,7 +152,7 @@ async fn check_late_copies_are_not_executed(
     first: &Request<Command>,
     second: &Request<Command>,
 ) {
-    let (server, old) = submit_until_a_server_replies(cfg, &cfg.all_server_ids(), first).await;
+    let (leader, old) = submit_until_a_server_replies(cfg, &cfg.all_server_ids(), first).await;
     let (_, last) = submit_until_a_server_replies(cfg, &cfg.all_server_ids(), second).await;
     let describe = |answer: &Option<String>| {
         answer.as_ref().map_or("refused as old".into(), |it| format!("answered {it:?}"))
@@ -168,21 +167,19 @@ async fn check_late_copies_are_not_executed(
         describe(&last)
     );
     cfg.sim().check(last.as_deref() == Some(""), message);
-    let seen = cfg
-        .server(server)
+    let seen = server(cfg, leader)
         .rsm()
         .inspect(|machine| machine.sessions().seen(first.client, first.serial));
     cfg.sim().check(
         seen == Seen::Outdated,
-        format!("the session table of server {server} reports the first call as {seen:?}, expected Outdated"),
+        format!("the session table of server {leader} reports the first call as {seen:?}, expected Outdated"),
     );
 }
 
 /// Writes until every server has a snapshot.
 async fn write_until_all_servers_have_snapshots(cfg: &Config, clerk: &mut Client) {
     cfg.skip_unless_status_is_reported();
-    let trimmed =
-        |&i: &usize| status(cfg.server(i).raft()).is_some_and(|status| status.first_index > 1);
+    let trimmed = |&i: &usize| cfg.server(i).status().is_some_and(|status| status.first_index > 1);
     for i in 0.. {
         if cfg.all_server_ids().iter().all(trimmed) {
             return;
@@ -194,7 +191,7 @@ async fn write_until_all_servers_have_snapshots(cfg: &Config, clerk: &mut Client
 /// Returns the key's value after applying a late copy to a state machine that has the same data but
 /// no sessions.
 fn value_after_replay_without_sessions(cfg: &Config, late: Request<Command>) -> String {
-    let data: Kv = cfg.server(0).rsm().inspect(|machine| machine.machine().clone());
+    let data: Kv = server(cfg, 0).rsm().inspect(|machine| machine.machine().clone());
     let mut forgetful = ExactlyOnce::new(data);
     forgetful.apply(late);
     let read = Identity::new().request(Command::Get { key: "k".into() });
@@ -214,7 +211,7 @@ async fn submit(
 ) -> Result<Option<String>, kvraft::NotLeader> {
     let call = format!("append to k, call {}", request.serial);
     clients::trace_command_call(client_name, &call);
-    let answer = cfg.server(i).rsm().submit(request).await;
+    let answer = server(&cfg, i).rsm().submit(request).await;
     clients::trace_command_return(client_name, &call, &answer);
     answer
 }
@@ -228,7 +225,7 @@ async fn submit_until_a_server_replies(
 ) -> (usize, Option<String>) {
     let asking = async {
         loop {
-            for &i in servers.iter().filter(|&&i| cfg.server(i).raft().get_state().1) {
+            for &i in servers.iter().filter(|&&i| cfg.server(i).get_state().1) {
                 if let Ok(answer) = submit(cfg.clone(), "client", i, request.clone()).await {
                     return (i, answer);
                 }

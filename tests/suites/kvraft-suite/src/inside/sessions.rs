@@ -2,7 +2,7 @@
 
 use simulator::{Reliability::Reliable, Sim};
 
-use crate::{Config, Settings};
+use crate::{Config, Settings, server};
 
 /// Goal: the size of the session table depends on the number of clients, not of requests.
 /// Method: ten thousand clients make three calls each. Every server keeps at most one small record
@@ -49,5 +49,5 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
 /// Returns how many clients each running server remembers.
 fn session_counts_per_server(cfg: &Config) -> Vec<usize> {
     let living = cfg.all_server_ids().into_iter().filter(|&i| cfg.is_alive(i));
-    living.map(|i| cfg.server(i).rsm().inspect(|machine| machine.sessions().len())).collect()
+    living.map(|i| server(cfg, i).rsm().inspect(|machine| machine.sessions().len())).collect()
 }

@@ -12,7 +12,7 @@ use simulator::{Reliability::Reliable, Sim};
 use tokio::{task::JoinHandle, time::timeout};
 
 use super::quiet::{cut_off_leader, wait_for_raft_status};
-use crate::{Command, Config, Settings};
+use crate::{Command, Config, Settings, server};
 
 /// How long three servers may take to elect a leader and to agree on one entry, including the time
 /// lost to split votes.
@@ -61,7 +61,7 @@ pub(super) async fn deposed_leader_3a(sim: Sim) {
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..5 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
-        let (term, _) = cfg.server(leader).raft().get_state();
+        let (term, _) = cfg.server(leader).get_state();
         let waiting = submit_append(&cfg, leader);
         wait_for_leader_of_later_term(&cfg, &majority, term).await;
         cfg.connect_all();
@@ -87,9 +87,7 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
             .into_iter()
             .find(is_left)
             .expect("one follower is in the minority with the leader");
-        let index = cluster::views::status(cfg.server(leader).raft())
-            .map_or(0, |status| status.last_index)
-            + 1;
+        let index = cfg.server(leader).status().map_or(0, |status| status.last_index) + 1;
         let waiting = submit_append(&cfg, leader);
         wait_for_raft_status(&cfg, follower, |status| status.last_index >= index).await;
         cfg.all_server_ids().into_iter().for_each(|i| cfg.shutdown_server(i));
@@ -122,7 +120,7 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
 
 /// Submits an append directly on server `i`, as a new client.
 fn submit_append(cfg: &Config, i: usize) -> JoinHandle<SubmitResult> {
-    let server = cfg.server(i);
+    let server = server(cfg, i);
     let append = Command::Append { key: "k".into(), value: "lost".into() };
     let request = Identity::new().request(append);
     tokio::spawn(async move { server.rsm().submit(request).await })
@@ -152,8 +150,7 @@ pub(super) async fn check_reply_is_not_leader(
 
 /// Waits until one of these servers leads a term after `term`.
 async fn wait_for_leader_of_later_term(cfg: &Config, among: &[usize], term: Term) {
-    let is_elected =
-        |&i: &usize| matches!(cfg.server(i).raft().get_state(), (now, true) if now > term);
+    let is_elected = |&i: &usize| matches!(cfg.server(i).get_state(), (now, true) if now > term);
     while !among.iter().any(is_elected) {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }

@@ -7,29 +7,27 @@ use linearizability::kv::Op;
 use simulator::Symptom;
 
 use super::{
-    config::Harness,
-    solution::{Clerk, KvSolution, RegisteredSolution, Solution},
+    config::Config,
+    solution::{Clerk, adapter},
 };
 
 /// A clerk, together with the test harness that created it.
-pub struct Client<S = RegisteredSolution> {
-    config: Harness<S>,
+pub struct Client {
+    config: Config,
     clerk: Box<dyn Clerk>,
     number: u64,
     caller: CallRecorder,
 }
 
-impl<S: KvSolution> Harness<S> {
-    /// Creates a clerk that can reach only the servers in `to`. It knows all servers, in its own
-    /// random order.
-    pub fn make_client(&self, to: &[usize]) -> Client<S> {
+impl Config {
+    /// Creates a clerk of the key/value service that can reach only the servers in `to`. It knows
+    /// all servers, in its own random order.
+    pub fn make_client(&self, to: &[usize]) -> Client {
         let (number, ends) = self.allocate_clerk_endpoints(to);
         let caller = CallRecorder::new(format!("client {number}"));
-        Client { config: self.clone(), clerk: S::adapter().new_clerk(&ends), number, caller }
+        Client { config: self.clone(), clerk: adapter().new_clerk(&ends), number, caller }
     }
-}
 
-impl<S: Solution> Harness<S> {
     /// Awaits `answer`, which is a call by a clerk of a service other than the key/value service.
     /// The call is counted and traced, and is named in the report if it hangs.
     #[track_caller]
@@ -52,16 +50,16 @@ impl<S: Solution> Harness<S> {
     }
 }
 
-impl<S: KvSolution> Client<S> {
+impl Client {
     /// Returns the number that identifies this clerk's network endpoints, for
-    /// [`Harness::connect_client`] and [`Harness::disconnect_client`].
+    /// [`Config::connect_client`] and [`Config::disconnect_client`].
     pub fn number(&self) -> u64 {
         self.number
     }
 
     /// Returns the underlying clerk, for calls that should be neither counted nor recorded.
-    pub fn inner_clerk(&mut self) -> &mut S::Clerk {
-        S::inner_clerk(&mut *self.clerk)
+    pub fn inner_clerk(&mut self) -> &mut dyn Clerk {
+        &mut *self.clerk
     }
 
     /// Sets the number by which reports and events refer to this client. It should be the number in

@@ -1,11 +1,8 @@
 //! The Lab 3 harness: what the course calls the config, for any service on Raft.
 
-use std::{
-    marker::PhantomData,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
 };
 
 use clients::{OperationLog, SectionStartCounters};
@@ -17,31 +14,19 @@ use run_protocol::Section;
 use simulator::{Lock, Reliability, Sim};
 use tokio::runtime::Handle;
 
-use super::{
-    settings::Settings,
-    solution::{RegisteredSolution, Solution},
-};
+use super::settings::Settings;
 
-/// The harness as the tests of this crate use it. The name is the course's.
-pub(crate) type Config = Harness<RegisteredSolution>;
-
-/// The harness of one test, with a group of servers of the solution `S` and their clerks. Clones share the
-/// same harness.
-pub struct Harness<S> {
+/// The harness of one test, with a group of servers and their clerks. The name is the course's.
+/// Clones share the same harness.
+#[derive(Clone)]
+pub struct Config {
     shared: Arc<HarnessState>,
-    solution: PhantomData<fn() -> S>,
-}
-
-impl<S> Clone for Harness<S> {
-    fn clone(&self) -> Self {
-        Harness { shared: self.shared.clone(), solution: PhantomData }
-    }
 }
 
 struct HarnessState {
     sim: Sim,
     cluster: Cluster<ServerHandle>,
-    raft_state_bytes_max: Option<usize>,
+    settings: Settings,
     /// The workload, the faults and each clerk's order of servers use separate random streams, so
     /// that a change in one does not reshuffle the others.
     workload: Lock<SmallRng>,
@@ -53,17 +38,17 @@ struct HarnessState {
     baseline: Lock<SectionStartCounters>,
 }
 
-impl<S: Solution> Harness<S> {
+impl Config {
     /// Starts and connects all servers on a reliable network, and then makes it unreliable if
     /// requested.
     pub fn new(sim: &Sim, settings: Settings) -> Self {
-        let Settings { servers, reliability, raft_state_bytes_max, .. } = settings;
+        let Settings { servers, reliability, .. } = settings;
         let net = (settings.create_network)(sim, settings.latency);
         let cluster = Cluster::on_network(sim, net, servers);
         let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster,
-            raft_state_bytes_max,
+            settings,
             workload: Lock::new(sim.rng("workload")),
             faults: Lock::new(sim.rng("faults")),
             clerks: Lock::new(sim.rng("clerks")),
@@ -72,7 +57,7 @@ impl<S: Solution> Harness<S> {
             operations: AtomicU64::new(0),
             baseline: Lock::default(),
         });
-        let config = Self { shared, solution: PhantomData };
+        let config = Self { shared };
         let weak = Arc::downgrade(&config.shared);
         sim.set_server_state_reporter(move || {
             weak.upgrade().map_or_else(Vec::new, |s| s.cluster.server_status_lines())
@@ -83,7 +68,7 @@ impl<S: Solution> Harness<S> {
         let weak = Arc::downgrade(&config.shared);
         config.shared.cluster.set_restart_function(move |i| {
             if let Some(shared) = weak.upgrade() {
-                Self { shared, solution: PhantomData }.restart_crashed_server(i);
+                Self { shared }.restart_crashed_server(i);
             }
         });
         (0..servers).for_each(|i| config.start_server(i));
@@ -110,7 +95,7 @@ impl<S: Solution> Harness<S> {
     /// Returns the size of the Raft state, in bytes, above which a server must take a snapshot.
     /// This is the labs' `maxraftstate`, and `None` (the labs' -1) disables snapshots.
     pub fn raft_state_bytes_max(&self) -> Option<usize> {
-        self.shared.raft_state_bytes_max
+        self.shared.settings.raft_state_bytes_max
     }
 
     /// Starts server `i` from its storage, crashing it first if it is running. This does not
@@ -122,11 +107,13 @@ impl<S: Solution> Harness<S> {
         }
         let ends = cluster.create_server_endpoints(i);
         let persister = cluster.prepare_persister_for_start(i);
-        let most = self.shared.raft_state_bytes_max;
+        let Settings { start_server, raft_state_bytes_max, .. } = self.shared.settings;
         let server =
-            cluster.on_behalf_of(i, || S::adapter().start_server(&ends, i, persister, most));
+            cluster.on_behalf_of(i, || start_server(&ends, i, persister, raft_state_bytes_max));
         self.operation_log().add_annotation(AnnotationKind::Restart, format!("server {i} starts"));
-        if let Some(state) = server.watch_state() {
+        if self.shared.settings.has_history_and_statistics
+            && let Some(state) = server.watch_state()
+        {
             // Avoid `tokio::spawn`, so that this harness task does not appear in the report of a
             // hang.
             Handle::current().spawn(record_leadership_changes(
@@ -171,7 +158,7 @@ impl<S: Solution> Harness<S> {
         self.shared.cluster.crash_after_saves(i, saves);
     }
 
-    /// Cancels the crashes that [`Harness::crash_after_saves`] has scheduled.
+    /// Cancels the crashes that [`Config::crash_after_saves`] has scheduled.
     pub fn cancel_planned_crashes(&self) {
         self.all_server_ids().into_iter().for_each(|i| self.shared.cluster.cancel_planned_crash(i));
     }
@@ -234,7 +221,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Returns the servers, and the links between them.
-    pub(crate) fn cluster(&self) -> &Cluster<ServerHandle> {
+    pub fn cluster(&self) -> &Cluster<ServerHandle> {
         &self.shared.cluster
     }
 
@@ -249,13 +236,9 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Returns server `i`, which must be running, for checks and calls that a clerk cannot make.
+    /// The handle's method `downcast` returns the solution's own type.
     #[track_caller]
-    pub fn server(&self, i: usize) -> S::Server {
-        S::from_handle(self.running_server(i))
-    }
-
-    #[track_caller]
-    fn running_server(&self, i: usize) -> ServerHandle {
+    pub fn server(&self, i: usize) -> ServerHandle {
         let server = self.shared.cluster.replica(i);
         server.unwrap_or_else(|| self.sim().fail(format!("server {i} is dead")))
     }
@@ -271,7 +254,7 @@ impl<S: Solution> Harness<S> {
     #[track_caller]
     pub fn raft_status(&self, i: usize) -> Status {
         self.skip_unless_status_is_reported();
-        let status = self.running_server(i).status();
+        let status = self.server(i).status();
         status.unwrap_or_else(|| {
             self.sim().skip(format!("the test needs the Raft status of server {i}, which is busy"))
         })
@@ -361,7 +344,11 @@ impl<S: Solution> Harness<S> {
             operations,
         );
         let Section { seconds, servers, rpcs, .. } = section;
-        let line = format!("  ... Passed --  {seconds:4.1}  {servers} {rpcs:5} {operations:4}");
+        let line = if self.shared.settings.has_history_and_statistics {
+            format!("  ... Passed --  {seconds:4.1}  {servers} {rpcs:5} {operations:4}")
+        } else {
+            "  ... Passed".to_owned()
+        };
         self.sim().report_section_passed(Section { line, ..section });
     }
 

@@ -5,10 +5,9 @@ mod config;
 mod settings;
 mod solution;
 
-pub(crate) use self::config::Config;
 pub use self::{
     client::{Client, check_appends, text_to_append},
-    config::Harness,
-    settings::Settings,
-    solution::{Adapter, Clerk, KvSolution, RegisteredSolution, Solution, register},
+    config::Config,
+    settings::{Settings, StartServer},
+    solution::{Adapter, Clerk, register},
 };

@@ -1,7 +1,14 @@
 //! The settings with which a test creates its harness.
 
-use labrpc::{Latency, Network};
+use cluster_core::ServerHandle;
+use labrpc::{End, Latency, Network};
+use raft_storage::{ServerId, persister::Persister};
 use simulator::{Reliability, Sim};
+
+use super::solution::adapter;
+
+/// A function that starts a server of a service on Raft. Its last argument is `maxraftstate`.
+pub type StartServer = fn(&[End], ServerId, Persister, Option<usize>) -> ServerHandle;
 
 /// The servers and the network of a test.
 #[derive(Clone, Copy)]
@@ -12,6 +19,8 @@ pub struct Settings {
     pub(super) raft_state_bytes_max: Option<usize>,
     pub(super) latency: Latency,
     pub(super) create_network: fn(&Sim, Latency) -> Network,
+    pub(super) start_server: StartServer,
+    pub(super) has_history_and_statistics: bool,
 }
 
 impl Settings {
@@ -24,7 +33,21 @@ impl Settings {
             raft_state_bytes_max: None,
             latency: Latency::Slow,
             create_network: Sim::network_with_virtual_latency,
+            start_server: |peers, me, persister, maxraftstate| {
+                adapter().start_server(peers, me, persister, maxraftstate)
+            },
+            has_history_and_statistics: true,
         }
+    }
+
+    /// Replaces the key/value service with another service on Raft.
+    pub fn with_service(self, start_server: StartServer) -> Self {
+        Self { start_server, ..self }
+    }
+
+    /// Makes the harness print no statistics and watch no leaders for the history, as in Lab 4A.
+    pub fn without_history_and_statistics(self) -> Self {
+        Self { has_history_and_statistics: false, ..self }
     }
 
     /// Sets the size of the Raft state, in bytes, above which a server must take a snapshot. `None`

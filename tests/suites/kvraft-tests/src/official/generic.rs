@@ -17,7 +17,7 @@ use simulator::Reliability::{Reliable, Unreliable};
 use simulator::{Sim, Symptom};
 use tokio::{task::JoinHandle, time::Instant};
 
-use crate::harness::{Config, Harness, Settings, Solution, check_appends, text_to_append};
+use crate::harness::{Config, Settings, check_appends, text_to_append};
 
 /// A server is expected to finish an election within about this time.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -189,7 +189,7 @@ impl GenericTest {
     }
 }
 
-impl<S: Solution> Harness<S> {
+impl Config {
     /// Repeatedly assigns every server to a random side. The last partition stays in effect.
     pub async fn partition_at_random(self, stop: Arc<AtomicBool>) {
         while !stop.load(Ordering::Acquire) {

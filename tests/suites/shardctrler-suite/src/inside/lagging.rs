@@ -1,8 +1,7 @@
 //! Tests the controller's snapshots, which the labs do not require.
 
 use shardctrler_tests::{
-    Harness, RegisteredSolution, Settings, common::N_SHARDS, group_with_gid_prefixed_servers,
-    make_random_change,
+    Config, Settings, common::N_SHARDS, group_with_gid_prefixed_servers, make_random_change,
 };
 use simulator::{Reliability::Reliable, Sim};
 
@@ -17,8 +16,7 @@ const MOVES_UNTIL_LOG_TRIM_MAX: usize = 3000;
 /// Error: a snapshot contains only the newest configuration, or a server appends the snapshot's
 /// configurations to its own list instead of replacing the list.
 pub(crate) async fn lagging_server_4a(sim: Sim) {
-    let cfg = Harness::<RegisteredSolution>::new(&sim, Settings::new(3, Reliable))
-        .begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut rng = sim.rng("changes");
     let mut newest = make_random_change(&mut ck, &mut rng, &Default::default()).await;

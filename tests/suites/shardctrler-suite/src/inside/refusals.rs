@@ -1,21 +1,18 @@
 //! Tests how the reference handles bad arguments, which the course leaves unspecified. Each kind is
 //! refused with its own error.
 
-use shardctrler::{Command, Config as ShardConfig, Gid, Refusal};
+use shardctrler::{Command, Gid, Refusal};
 use shardctrler_tests::{
-    Client, Groups, Harness, RegisteredSolution, Solution, check_balanced_with_fewest_moves,
-    check_same_config, group,
+    Answer, Client, Config, Groups, Settings, check_balanced_with_fewest_moves, check_same_config,
+    group,
 };
 use simulator::{Reliability::Reliable, Sim};
-
-use crate::{LinkedSolution, Settings};
 
 /// Goal: a request with a bad argument is refused with the right error and changes nothing, even if
 /// part of it is valid.
 /// Method: the test sends every kind of bad argument, and queries the configuration after each.
 pub(crate) async fn invalid_commands_are_refused_4a(sim: Sim) {
-    let cfg = Harness::<RegisteredSolution>::new(&sim, Settings::new(3, Reliable))
-        .begin_with_test_title();
+    let cfg = Config::new(&sim, Settings::new(3, Reliable)).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
     let both: Groups = [group(1, &["x"]), group(2, &["a"])].into_iter().flatten().collect();
     ck.join(both).await;
@@ -26,7 +23,7 @@ pub(crate) async fn invalid_commands_are_refused_4a(sim: Sim) {
             .as_ref()
             .map_or("was accepted".into(), |refusal| format!("was refused: {refusal}"));
         sim.check(
-            refusal.as_ref() == Some(&wanted),
+            refusal == Some(wanted.to_string()),
             format!(
                 "{command:?} {got}\nit must change nothing and be refused with this error: {wanted}"
             ),
@@ -69,12 +66,12 @@ fn invalid_commands_with_refusals() -> Vec<(Command, Refusal)> {
 }
 
 /// Sends `command` through the clerk, and returns the resulting configuration or the refusal.
-async fn send_command(ck: &mut Client, command: Command) -> Result<ShardConfig, Refusal> {
-    let clerk = LinkedSolution::inner_clerk(ck.inner_clerk());
+async fn send_command(ck: &mut Client, command: Command) -> Answer {
+    let clerk = ck.inner_clerk();
     match command {
         Command::Join { servers } => clerk.join(servers).await,
         Command::Leave { gids } => clerk.leave(&gids).await,
         Command::Move { shard, gid } => clerk.move_shard(shard, gid).await,
-        Command::Query { num } => Ok(clerk.query(num).await),
+        Command::Query { num } => Ok(Some(clerk.query(num).await)),
     }
 }

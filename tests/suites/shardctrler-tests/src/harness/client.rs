@@ -3,19 +3,18 @@
 
 use std::{collections::BTreeMap, panic::Location};
 
-use labrpc::End;
 use run_protocol::FailureKind;
 use simulator::StepGuard;
 
 use super::{
-    common::{ConfigNum, Gid, NEWEST},
-    config::Harness,
-    solution::{Answer, Clerk, RegisteredSolution, Solution},
+    common::{Config as ShardConfig, ConfigNum, Gid, NEWEST},
+    config::Config,
+    solution::{Answer, Clerk, adapter},
 };
 
 /// A clerk, together with the test harness that created it.
-pub struct Client<S: Solution = RegisteredSolution> {
-    config: Harness<S>,
+pub struct Client {
+    config: Config,
     clerk: Box<dyn Clerk>,
     number: u64,
 }
@@ -23,48 +22,43 @@ pub struct Client<S: Solution = RegisteredSolution> {
 /// Groups and their servers, in the form that Join takes.
 pub type Groups = BTreeMap<Gid, Vec<String>>;
 
-impl<S: Solution> Harness<S> {
+impl Config {
     /// Creates a clerk that can reach only the servers in `to`. It knows all servers, in its own
     /// random order.
-    pub fn make_client(&self, to: &[usize]) -> Client<S> {
-        let (number, ends) = self.allocate_clerk_endpoints();
-        self.connect_client(number, to);
-        Client::new(self.clone(), number, &ends)
+    pub fn make_client(&self, to: &[usize]) -> Client {
+        let (number, ends) = self.allocate_clerk_endpoints(to);
+        Client { config: self.clone(), clerk: adapter().new_clerk(&ends), number }
     }
 }
 
-impl<S: Solution> Client<S> {
-    pub(crate) fn new(config: Harness<S>, number: u64, ends: &[End]) -> Self {
-        Client { config, clerk: S::adapter().new_clerk(ends), number }
-    }
-
+impl Client {
     /// Returns the number that identifies this clerk's network endpoints, for
-    /// [`Harness::connect_client`] and [`Harness::disconnect_client`].
+    /// `connect_client` and `disconnect_client` of the harness.
     pub fn number(&self) -> u64 {
         self.number
     }
 
     /// Queries the newest configuration, like the course's `Query(-1)`.
     #[track_caller]
-    pub fn query_newest_config(&mut self) -> impl Future<Output = S::Config> + Send {
+    pub fn query_newest_config(&mut self) -> impl Future<Output = ShardConfig> + Send {
         self.query(NEWEST)
     }
 
     /// Returns configuration `num`, or the newest one if `num` is too large.
     #[track_caller]
-    pub fn query(&mut self, num: ConfigNum) -> impl Future<Output = S::Config> + Send {
+    pub fn query(&mut self, num: ConfigNum) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Query({num})"), at);
         async move {
             let config = self.clerk.query(num).await;
             drop(step);
-            S::from_common(config)
+            config
         }
     }
 
     /// Adds groups. Unlike the course's Join, it returns the resulting configuration.
     #[track_caller]
-    pub fn join(&mut self, groups: Groups) -> impl Future<Output = S::Config> + Send {
+    pub fn join(&mut self, groups: Groups) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Join({:?})", groups.keys()), at);
         async move {
@@ -76,7 +70,7 @@ impl<S: Solution> Client<S> {
 
     /// Removes groups. Returns the resulting configuration.
     #[track_caller]
-    pub fn leave(&mut self, gids: &[Gid]) -> impl Future<Output = S::Config> + Send {
+    pub fn leave(&mut self, gids: &[Gid]) -> impl Future<Output = ShardConfig> + Send {
         let (at, gids) = (Location::caller(), gids.to_vec());
         let step = self.begin_call_step(format!("Leave({gids:?})"), at);
         async move {
@@ -88,7 +82,11 @@ impl<S: Solution> Client<S> {
 
     /// Assigns one shard to one group. Returns the resulting configuration.
     #[track_caller]
-    pub fn move_shard(&mut self, shard: usize, gid: Gid) -> impl Future<Output = S::Config> + Send {
+    pub fn move_shard(
+        &mut self,
+        shard: usize,
+        gid: Gid,
+    ) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Move({shard}, {gid})"), at);
         async move {
@@ -99,14 +97,14 @@ impl<S: Solution> Client<S> {
     }
 
     /// Returns the underlying clerk, for calls that are expected to be refused.
-    pub fn inner_clerk(&mut self) -> &mut S::Clerk {
-        S::inner_clerk(&mut *self.clerk)
+    pub fn inner_clerk(&mut self) -> &mut dyn Clerk {
+        &mut *self.clerk
     }
 
     /// Counts a call, and records it as the test's current step, so that the report of a hang names
     /// it.
     fn begin_call_step(&self, what: String, at: &Location<'_>) -> StepGuard {
-        self.config.count_clerk_call();
+        self.config.count_operation();
         self.config.sim().begin_step_at(what, at)
     }
 
@@ -119,8 +117,8 @@ impl<S: Solution> Client<S> {
         what: &str,
         answer: Answer,
         at: &'static Location<'static>,
-    ) -> S::Config {
-        let made = match answer {
+    ) -> ShardConfig {
+        match answer {
             Ok(Some(made)) => made,
             Ok(None) => self.clerk.query(NEWEST).await,
             Err(refusal) => self.config.sim().fail_at(
@@ -128,8 +126,7 @@ impl<S: Solution> Client<S> {
                 format!("{what} was refused: {refusal}"),
                 at,
             ),
-        };
-        S::from_common(made)
+        }
     }
 }
 

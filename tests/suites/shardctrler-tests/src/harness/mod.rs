@@ -7,11 +7,11 @@ mod config;
 mod settings;
 mod solution;
 
-pub(crate) use self::{checks::check_groups_1_to_10_gained_no_shards, config::Config};
+pub(crate) use self::checks::check_groups_1_to_10_gained_no_shards;
 pub use self::{
     checks::{check_groups_and_balance, check_same_config, check_servers},
     client::{Client, Groups, group, group_with_gid_prefixed_servers},
-    config::{Harness, start_server},
+    config::Config,
     settings::Settings,
-    solution::{Adapter, Answer, Clerk, RegisteredSolution, RunningServers, Solution, register},
+    solution::{Adapter, Answer, Clerk, RunningServers, adapter, register},
 };

@@ -1,6 +1,6 @@
 //! How the tests reach a solution without depending on its crate.
 
-use std::{any::Any, sync::OnceLock};
+use std::sync::OnceLock;
 
 use clients::OpaqueCall;
 use cluster_core::ServerHandle;
@@ -34,7 +34,7 @@ pub trait Adapter: Sync {
 pub type RunningServers<'a> = &'a (dyn Fn() -> Vec<ServerHandle> + Sync);
 
 /// A clerk of the solution.
-pub trait Clerk: Any + Send + Sync {
+pub trait Clerk: Send + Sync {
     /// Calls `Clerk::query`.
     fn query(&mut self, num: ConfigNum) -> OpaqueCall<'_, Config>;
     /// Calls `Clerk::join`.
@@ -49,29 +49,6 @@ pub trait Clerk: Any + Send + Sync {
 /// reason why the request was refused.
 pub type Answer = Result<Option<Config>, String>;
 
-/// A controller that a [`Harness`](crate::Harness) can start.
-pub trait Solution: Clone + Send + Sync + 'static {
-    /// The type in which the harness returns a server to a test.
-    type Server: Clone + Send + Sync;
-    /// The type in which a [`Client`](crate::Client) returns its clerk to a test.
-    type Clerk: ?Sized;
-    /// The type in which a test receives a configuration.
-    type Config;
-
-    /// Returns the adapter that creates the servers and clerks.
-    fn adapter() -> &'static dyn Adapter;
-    /// Returns the server that the adapter has started.
-    fn from_handle(handle: ServerHandle) -> Self::Server;
-    /// Reverses [`Solution::from_handle`].
-    fn to_handle(server: Self::Server) -> ServerHandle;
-    /// Returns the clerk that the adapter has created.
-    fn inner_clerk(clerk: &mut dyn Clerk) -> &mut Self::Clerk;
-    /// Converts a configuration to the type in which a test receives it.
-    fn from_common(config: Config) -> Self::Config;
-    /// Reverses [`Solution::from_common`].
-    fn to_common(config: &Self::Config) -> Config;
-}
-
 /// A test is a plain function of its simulation, so it finds the solution here.
 static ADAPTER: OnceLock<&dyn Adapter> = OnceLock::new();
 
@@ -82,40 +59,6 @@ pub fn register(adapter: &'static dyn Adapter) {
 }
 
 /// Returns the adapter that was passed to [`register`].
-pub(crate) fn adapter() -> &'static dyn Adapter {
-    *ADAPTER.get().expect("the suite registers its solution before it returns any test")
-}
-
-/// The solution that was passed to [`register`].
-#[derive(Clone, Copy, Debug)]
-pub struct RegisteredSolution;
-
-impl Solution for RegisteredSolution {
-    type Server = ServerHandle;
-    type Clerk = dyn Clerk;
-    type Config = Config;
-
-    fn adapter() -> &'static dyn Adapter {
-        adapter()
-    }
-
-    fn from_handle(handle: ServerHandle) -> ServerHandle {
-        handle
-    }
-
-    fn to_handle(server: ServerHandle) -> ServerHandle {
-        server
-    }
-
-    fn inner_clerk(clerk: &mut dyn Clerk) -> &mut dyn Clerk {
-        clerk
-    }
-
-    fn from_common(config: Config) -> Config {
-        config
-    }
-
-    fn to_common(config: &Config) -> Config {
-        config.clone()
-    }
+pub fn adapter() -> &'static dyn Adapter {
+    *ADAPTER.get().expect("a test program calls the suite's `register` before it runs a test")
 }

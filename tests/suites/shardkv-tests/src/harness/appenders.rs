@@ -12,8 +12,7 @@ use tokio::task::JoinHandle;
 
 use super::{
     client::{Client, ExpectedValues},
-    config::Harness,
-    solution::Solution,
+    config::Config,
 };
 
 /// One client per key, each appending to its own key.
@@ -35,7 +34,7 @@ pub struct AppenderSettings {
 
 impl AppenderSettings {
     /// Starts one client for each key in `values`.
-    pub fn start<S: Solution>(self, cfg: &Harness<S>, values: ExpectedValues) -> Appenders {
+    pub fn start(self, cfg: &Config, values: ExpectedValues) -> Appenders {
         let done = Arc::new(AtomicBool::new(false));
         let clients = values.0.into_iter().enumerate().map(|(key, value)| {
             let client = self.made_by_main.then(|| cfg.make_client());
@@ -46,10 +45,10 @@ impl AppenderSettings {
 
     /// Runs one client, which appends random strings to `key` until `done` is set. Returns the
     /// value that the key must then have.
-    async fn append_until_stopped<S: Solution>(
+    async fn append_until_stopped(
         self,
-        cfg: Harness<S>,
-        client: Option<Client<S>>,
+        cfg: Config,
+        client: Option<Client>,
         key: usize,
         mut value: String,
         done: Arc<AtomicBool>,

@@ -6,14 +6,11 @@ use clients::CallRecorder;
 use linearizability::kv::Op;
 use simulator::Symptom;
 
-use super::{
-    config::Harness,
-    solution::{Clerk, RegisteredSolution, Solution},
-};
+use super::{config::Config, solution::Clerk};
 
 /// A clerk, together with the test harness that created it.
-pub struct Client<S: Solution = RegisteredSolution> {
-    config: Harness<S>,
+pub struct Client {
+    config: Config,
     number: u64,
     clerk: Box<dyn Clerk>,
     caller: CallRecorder,
@@ -24,26 +21,26 @@ pub(crate) fn client_name(number: u64) -> String {
     format!("client {number}")
 }
 
-impl<S: Solution> Harness<S> {
+impl Config {
     /// Creates a client.
-    pub fn make_client(&self) -> Client<S> {
+    pub fn make_client(&self) -> Client {
         self.make_client_for_controller(self.controller_name_prefix())
     }
 
     /// Creates a client of the controller whose server names start with `controller`.
-    pub(crate) fn make_client_for_controller(&self, controller: &str) -> Client<S> {
+    pub(crate) fn make_client_for_controller(&self, controller: &str) -> Client {
         let (number, clerk) = self.create_numbered_clerk(controller);
         Client::new(self.clone(), number, clerk)
     }
 }
 
-impl<S: Solution> Client<S> {
-    pub(crate) fn new(config: Harness<S>, number: u64, clerk: Box<dyn Clerk>) -> Self {
+impl Client {
+    pub(crate) fn new(config: Config, number: u64, clerk: Box<dyn Clerk>) -> Self {
         Client { config, number, clerk, caller: CallRecorder::new(client_name(number)) }
     }
 
-    /// Returns this client's name in the network, for [`Harness::disconnect_client`] and
-    /// [`Harness::connect_client`].
+    /// Returns this client's name in the network, for [`Config::disconnect_client`] and
+    /// [`Config::connect_client`].
     pub fn name(&self) -> &str {
         &self.caller.name
     }
@@ -82,7 +79,7 @@ impl<S: Solution> Client<S> {
         key: &str,
         value: &str,
         at: &Location<'_>,
-    ) -> impl Future<Output = String> + Send + use<'_, S> {
+    ) -> impl Future<Output = String> + Send + use<'_> {
         let step = self.config.sim().begin_step_at(format!("{op:?}({key})"), at);
         let (key, value) = (key.to_owned(), value.to_owned());
         async move {
@@ -132,9 +129,7 @@ impl<S: Solution> Client<S> {
 
 /// Joins group 0, and has a new client put a random string under each of ten keys. Returns the
 /// client and the values.
-pub async fn join_first_group_and_put_ten_keys<S: Solution>(
-    config: &Harness<S>,
-) -> (Client<S>, ExpectedValues) {
+pub async fn join_first_group_and_put_ten_keys(config: &Config) -> (Client, ExpectedValues) {
     let mut client = config.make_client();
     config.join(&[0]).await;
     let values = ExpectedValues::put_random_values(config, &mut client, 10, 5).await;
@@ -147,9 +142,9 @@ pub struct ExpectedValues(pub Vec<String>);
 
 impl ExpectedValues {
     /// Puts a random string of this length under each of the first `keys` keys.
-    pub async fn put_random_values<S: Solution>(
-        config: &Harness<S>,
-        client: &mut Client<S>,
+    pub async fn put_random_values(
+        config: &Config,
+        client: &mut Client,
         keys: usize,
         length: usize,
     ) -> ExpectedValues {
@@ -162,10 +157,7 @@ impl ExpectedValues {
 
     /// Reads every key, and fails unless it has its expected value.
     #[track_caller]
-    pub fn verify_all_keys<S: Solution>(
-        &self,
-        client: &mut Client<S>,
-    ) -> impl Future<Output = ()> + Send {
+    pub fn verify_all_keys(&self, client: &mut Client) -> impl Future<Output = ()> + Send {
         let at = Location::caller();
         async move {
             for key in 0..self.0.len() {
@@ -176,28 +168,19 @@ impl ExpectedValues {
 
     /// Reads one key, and fails unless it has its expected value.
     #[track_caller]
-    pub fn verify_key<S: Solution>(
-        &self,
-        client: &mut Client<S>,
-        key: usize,
-    ) -> impl Future<Output = ()> + Send {
+    pub fn verify_key(&self, client: &mut Client, key: usize) -> impl Future<Output = ()> + Send {
         self.verify_one_at(client, key, Location::caller())
     }
 
-    async fn verify_one_at<S: Solution>(
-        &self,
-        client: &mut Client<S>,
-        key: usize,
-        at: &'static Location<'static>,
-    ) {
+    async fn verify_one_at(&self, client: &mut Client, key: usize, at: &'static Location<'static>) {
         client.check_at(&key.to_string(), &self.0[key], at).await;
     }
 
     /// Appends a random text of this length to one key.
-    pub async fn append<S: Solution>(
+    pub async fn append(
         &mut self,
-        config: &Harness<S>,
-        client: &mut Client<S>,
+        config: &Config,
+        client: &mut Client,
         key: usize,
         length: usize,
     ) {
@@ -207,12 +190,7 @@ impl ExpectedValues {
     }
 
     /// Checks every key, and appends a random text of this length to it.
-    pub async fn verify_and_append<S: Solution>(
-        &mut self,
-        config: &Harness<S>,
-        client: &mut Client<S>,
-        length: usize,
-    ) {
+    pub async fn verify_and_append(&mut self, config: &Config, client: &mut Client, length: usize) {
         for key in 0..self.0.len() {
             self.verify_key(client, key).await;
             self.append(config, client, key, length).await;

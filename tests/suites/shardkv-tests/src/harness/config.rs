@@ -9,13 +9,13 @@ use std::{
 };
 
 use clients::{OperationLog, SectionStartCounters};
-use cluster_core::Cluster;
+use cluster_core::{Cluster, ServerHandle};
 use labrpc::{Latency, Network};
 use raft_storage::persister::Persister;
 use rand::{RngExt, rngs::SmallRng};
 use run_protocol::Section;
 use shardctrler_tests::{
-    Answer, Clerk as ControllerClerk, Solution as _,
+    Answer, Clerk as ControllerClerk,
     common::{Config as Configuration, Gid, NEWEST},
 };
 use simulator::{Lock, Reliability, Sim, Symptom};
@@ -25,7 +25,7 @@ use super::{
     group::{EndpointFactory, Group, SERVERS_PER_GROUP},
     settings::Settings,
     shard_observer::ShardObserver,
-    solution::{Clerk, ConfigurationOf, RegisteredSolution, Solution},
+    solution::{Clerk, adapter},
 };
 
 const FIRST_GID: Gid = 100;
@@ -33,27 +33,21 @@ const FIRST_GID: Gid = 100;
 /// The prefix of the controller's server names.
 pub(crate) const CONTROLLER_NAME_PREFIX: &str = "ctrler";
 
-/// The harness as the tests of this crate use it. The name is the course's.
-pub(crate) type Config = Harness<RegisteredSolution>;
-
-/// The servers of the controller on which the solution `S` runs.
-type Controller<S> = Cluster<<<S as Solution>::Controller as shardctrler_tests::Solution>::Server>;
-
-/// The harness of one test of the solution `S`. Clones share the same harness.
+/// The harness of one test. The name is the course's. Clones share the same harness.
 #[derive(Clone)]
-pub struct Harness<S: Solution> {
-    pub(crate) shared: Arc<HarnessState<S>>,
+pub struct Config {
+    pub(crate) shared: Arc<HarnessState>,
 }
 
 /// The state that all clones of a harness share.
-pub(crate) struct HarnessState<S: Solution> {
+pub(crate) struct HarnessState {
     sim: Sim,
     net: Network,
     pub(crate) ends: Arc<EndpointFactory>,
-    pub(crate) controller: Controller<S>,
+    pub(crate) controller: Cluster<ServerHandle>,
     /// The name prefix of the controller servers that all groups and clerks query.
     asked: &'static str,
-    pub(crate) groups: Vec<Group<S>>,
+    pub(crate) groups: Vec<Group>,
     raft_state_bytes_max: Option<usize>,
     /// The tester's own controller clerk. The lock ensures that it makes one change at a time.
     pub(crate) changes: tokio::sync::Mutex<Box<dyn ControllerClerk>>,
@@ -67,7 +61,7 @@ pub(crate) struct HarnessState<S: Solution> {
     baseline: Lock<SectionStartCounters>,
 }
 
-impl<S: Solution> Harness<S> {
+impl Config {
     /// Starts the controller and all groups on a reliable network, and then makes it unreliable if
     /// requested.
     pub fn new(sim: &Sim, settings: Settings) -> Self {
@@ -85,11 +79,11 @@ impl<S: Solution> Harness<S> {
         };
         let ends = EndpointFactory::new(net.clone());
         let controller = match asked {
-            CONTROLLER_NAME_PREFIX => start_controller::<S>(sim, &net, CONTROLLER_NAME_PREFIX),
+            CONTROLLER_NAME_PREFIX => start_controller(sim, &net, CONTROLLER_NAME_PREFIX),
             _ => Cluster::with_name_prefix(sim, net.clone(), CONTROLLER_NAME_PREFIX, 0),
         };
-        let clerk =
-            S::Controller::adapter().new_clerk(&ends.make_controller_endpoints("tester", asked).1);
+        let clerk = shardctrler_tests::adapter()
+            .new_clerk(&ends.make_controller_endpoints("tester", asked).1);
         let gids = FIRST_GID..FIRST_GID + groups as Gid;
         let groups = gids.map(|gid| Group::new(sim, &ends, gid, raft_state_bytes_max)).collect();
         let shared = Arc::new(HarnessState {
@@ -104,7 +98,7 @@ impl<S: Solution> Harness<S> {
             workload: Lock::new(sim.rng("workload")),
             faults: Lock::new(sim.rng("faults")),
             log: OperationLog::default(),
-            sight: ShardObserver::new(S::adapter()),
+            sight: ShardObserver::default(),
             clients: AtomicU64::new(0),
             baseline: Lock::default(),
         });
@@ -123,7 +117,7 @@ impl<S: Solution> Harness<S> {
         let weak = Arc::downgrade(&config.shared);
         config.shared.controller.set_restart_function(move |i| {
             if let Some(shared) = weak.upgrade() {
-                start_controller_server::<S>(&shared.controller, i);
+                start_controller_server(&shared.controller, i);
             }
         });
         config.all_group_indices().into_iter().for_each(|group| config.start_group(group));
@@ -157,7 +151,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Returns the group with this index. Indexes start at 0, and the gid is the index plus 100.
-    pub fn group(&self, group: usize) -> &Group<S> {
+    pub fn group(&self, group: usize) -> &Group {
         &self.shared.groups[group]
     }
 
@@ -192,7 +186,7 @@ impl<S: Solution> Harness<S> {
     /// Joins groups in one change. Returns when the controller has accepted it, not when shards
     /// have moved.
     #[track_caller]
-    pub fn join(&self, groups: &[usize]) -> impl Future<Output = ConfigurationOf<S>> + Send {
+    pub fn join(&self, groups: &[usize]) -> impl Future<Output = Configuration> + Send {
         let step = self.sim().begin_step(format!("Join({groups:?})"));
         let servers = groups
             .iter()
@@ -209,7 +203,7 @@ impl<S: Solution> Harness<S> {
 
     /// Removes groups in one change. Returns when the controller has accepted it.
     #[track_caller]
-    pub fn leave(&self, groups: &[usize]) -> impl Future<Output = ConfigurationOf<S>> + Send {
+    pub fn leave(&self, groups: &[usize]) -> impl Future<Output = Configuration> + Send {
         let step = self.sim().begin_step(format!("Leave({groups:?})"));
         let gids: Vec<Gid> = groups.iter().map(|&group| self.group(group).gid).collect();
         let config = self.clone();
@@ -222,12 +216,7 @@ impl<S: Solution> Harness<S> {
     }
 
     /// Queries the controller for the newest configuration.
-    pub async fn query_newest_config(&self) -> ConfigurationOf<S> {
-        S::Controller::from_common(self.query_controller().await)
-    }
-
-    /// Like `query_newest_config`, but returns the type that the harness itself uses.
-    pub(crate) async fn query_controller(&self) -> Configuration {
+    pub async fn query_newest_config(&self) -> Configuration {
         self.shared.changes.lock().await.query(NEWEST).await
     }
 
@@ -238,14 +227,14 @@ impl<S: Solution> Harness<S> {
         what: &str,
         answer: Answer,
         clerk: &mut dyn ControllerClerk,
-    ) -> ConfigurationOf<S> {
+    ) -> Configuration {
         let made = match answer {
             Ok(Some(made)) => made,
             Ok(None) => clerk.query(NEWEST).await,
             Err(refusal) => self.sim().fail(format!("{what} refused: {refusal}")),
         };
         self.shared.sight.record_configuration(&made);
-        S::Controller::from_common(made)
+        made
     }
 
     /// Disconnects the named client from all servers, including those that it has not contacted
@@ -267,7 +256,7 @@ impl<S: Solution> Harness<S> {
     /// Creates a clerk of the controller, whose requests come from `owner`.
     pub(crate) fn make_clerk_for_changes(&self, owner: &str) -> Box<dyn ControllerClerk> {
         let (_, ends) = self.shared.ends.make_controller_endpoints(owner, self.shared.asked);
-        S::Controller::adapter().new_clerk(&ends)
+        shardctrler_tests::adapter().new_clerk(&ends)
     }
 
     /// Allocates a number for a new client, and creates a clerk that queries the controller whose
@@ -276,7 +265,7 @@ impl<S: Solution> Harness<S> {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
         let name = super::client::client_name(number);
         let ends = &self.shared.ends;
-        let clerk = S::adapter()
+        let clerk = adapter()
             .new_clerk(&ends.make_controller_endpoints(&name, controller).1, ends.make_end(&name));
         (number, clerk)
     }
@@ -373,7 +362,7 @@ impl<S: Solution> Harness<S> {
     }
 }
 
-impl<S: Solution> HarnessState<S> {
+impl HarnessState {
     /// Returns the status lines for a failure report: one per server, or one per group whose
     /// servers agree. Does not block.
     fn status_lines(&self) -> Vec<String> {
@@ -388,19 +377,22 @@ impl<S: Solution> HarnessState<S> {
 }
 
 /// Starts a controller whose server names start with `prefix`.
-pub(crate) fn start_controller<S: Solution>(
-    sim: &Sim,
-    net: &Network,
-    prefix: &str,
-) -> Controller<S> {
+pub(crate) fn start_controller(sim: &Sim, net: &Network, prefix: &str) -> Cluster<ServerHandle> {
     let controller = Cluster::with_name_prefix(sim, net.clone(), prefix, SERVERS_PER_GROUP);
-    (0..SERVERS_PER_GROUP).for_each(|i| start_controller_server::<S>(&controller, i));
+    (0..SERVERS_PER_GROUP).for_each(|i| start_controller_server(&controller, i));
     controller
 }
 
 /// Starts controller server `i` from its storage, crashing it first if it is running, and connects
 /// it.
-pub(crate) fn start_controller_server<S: Solution>(controller: &Controller<S>, i: usize) {
-    shardctrler_tests::start_server::<S::Controller>(controller, i);
+pub(crate) fn start_controller_server(controller: &Cluster<ServerHandle>, i: usize) {
+    if controller.is_alive(i) {
+        controller.crash(i);
+    }
+    let ends = controller.create_server_endpoints(i);
+    let persister = controller.prepare_persister_for_start(i);
+    let start = || shardctrler_tests::adapter().start_server(&ends, i, persister);
+    let server = controller.on_behalf_of(i, start);
+    controller.install_server(i, server.clone(), server.controls());
     controller.connect(i);
 }

@@ -5,15 +5,15 @@ use std::{panic::Location, time::Duration};
 
 use cluster_core::ServerHandle;
 use shardctrler_tests::{
-    Clerk, Solution as _,
+    Clerk,
     common::{Config as Configuration, Gid},
 };
 use simulator::Symptom;
 use tokio::time::Instant;
 
 use super::{
-    config::{Harness, start_controller_server},
-    solution::{ConfigurationOf, Solution},
+    config::{Config, start_controller_server},
+    solution::adapter,
 };
 
 /// The reason for skipping a test when servers do not report which shards they serve.
@@ -29,14 +29,14 @@ pub(crate) fn time_to_reach(newest: &Configuration) -> Duration {
 /// How often a test polls for a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-impl<S: Solution> Harness<S> {
+impl Config {
     /// Moves `shard` to the group with the index `group`.
     #[track_caller]
     pub fn move_shard(
         &self,
         shard: usize,
         group: usize,
-    ) -> impl Future<Output = ConfigurationOf<S>> + Send {
+    ) -> impl Future<Output = Configuration> + Send {
         let step = self.sim().begin_step(format!("Move({shard}, {group})"));
         let (config, gid) = (self.clone(), self.group(group).gid);
         async move {
@@ -59,16 +59,12 @@ impl<S: Solution> Harness<S> {
 
     /// Starts server `i` of the controller from its storage, and connects it.
     pub fn start_controller(&self, i: usize) {
-        start_controller_server::<S>(&self.shared.controller, i);
+        start_controller_server(&self.shared.controller, i);
     }
 
     /// Returns the running servers of a group.
-    pub fn running_servers(&self, group: usize) -> Vec<S::Server> {
+    pub fn running_servers(&self, group: usize) -> Vec<ServerHandle> {
         self.group(group).cluster.replicas()
-    }
-
-    fn running_handles(&self, group: usize) -> Vec<ServerHandle> {
-        self.running_servers(group).into_iter().map(S::to_handle).collect()
     }
 
     /// Cuts or restores the links from server `i` of a group to its peers and to the controller.
@@ -100,7 +96,7 @@ impl<S: Solution> Harness<S> {
         let mut serving = Vec::new();
         for (index, group) in self.shared.groups.iter().enumerate() {
             if let Some(server) = self.most_advanced_server(index)
-                && S::adapter().serves(&server, shard)?
+                && adapter().serves(&server, shard)?
             {
                 serving.push(group.gid);
             }
@@ -110,7 +106,7 @@ impl<S: Solution> Harness<S> {
 
     /// Describes which client asked for a key, and which groups serve it.
     pub(crate) fn describe_key(&self, client: &str, key: &str) -> String {
-        let shard = S::adapter().key2shard(key);
+        let shard = adapter().key2shard(key);
         let serving = self.serving_groups_if_reported(shard);
         let serving =
             serving.map_or_else(String::new, |gids| format!(", now served by groups {gids:?}"));
@@ -121,7 +117,7 @@ impl<S: Solution> Harness<S> {
     fn most_advanced_server(&self, group: usize) -> Option<ServerHandle> {
         let applied =
             |server: &ServerHandle| server.status().map_or(0, |status| status.last_applied);
-        self.running_handles(group).into_iter().max_by_key(applied)
+        self.running_servers(group).into_iter().max_by_key(applied)
     }
 
     /// Waits until every running server of these groups has reached the newest configuration and no
@@ -136,9 +132,9 @@ impl<S: Solution> Harness<S> {
         let (config, groups) = (self.clone(), groups.to_vec());
         let at = Location::caller();
         async move {
-            let newest = config.query_controller().await;
-            let mut all = groups.iter().flat_map(|&group| config.running_handles(group));
-            if all.any(|server| S::adapter().has_settled(&server, newest.num).is_none()) {
+            let newest = config.query_newest_config().await;
+            let mut all = groups.iter().flat_map(|&group| config.running_servers(group));
+            if all.any(|server| adapter().has_settled(&server, newest.num).is_none()) {
                 return tokio::time::sleep(usually).await;
             }
             let open = || {
@@ -170,12 +166,11 @@ impl<S: Solution> Harness<S> {
     #[track_caller]
     pub fn wait_until_owners_serve_shards(
         &self,
-        newest: &ConfigurationOf<S>,
+        newest: &Configuration,
         shards: &[usize],
         limit: Duration,
     ) -> impl Future<Output = ()> + Send {
-        let (config, newest, shards) =
-            (self.clone(), S::Controller::to_common(newest), shards.to_vec());
+        let (config, newest, shards) = (self.clone(), newest.clone(), shards.to_vec());
         let at = Location::caller();
         async move {
             let open = || {
@@ -224,8 +219,8 @@ impl<S: Solution> Harness<S> {
     /// Describes why a group has not settled in this configuration, or returns `None` if it has.
     fn describe_unsettled_group(&self, group: usize, newest: &Configuration) -> Option<String> {
         let is_behind =
-            |server: &&ServerHandle| S::adapter().has_settled(server, newest.num) == Some(false);
-        let behind = self.running_handles(group).iter().filter(is_behind).count();
+            |server: &&ServerHandle| adapter().has_settled(server, newest.num) == Some(false);
+        let behind = self.running_servers(group).iter().filter(is_behind).count();
         let (gid, num) = (self.group(group).gid, newest.num);
         (behind > 0).then(|| {
             format!(
@@ -246,7 +241,7 @@ impl<S: Solution> Harness<S> {
 
     /// Creates a clerk of the controller whose server names start with `prefix`.
     pub(crate) fn make_controller_clerk(&self, prefix: &str) -> Box<dyn Clerk> {
-        S::Controller::adapter()
+        shardctrler_tests::adapter()
             .new_clerk(&self.shared.ends.make_controller_endpoints("tester", prefix).1)
     }
 }

@@ -14,17 +14,17 @@ use labrpc::{End, Listener, Network};
 use shardctrler_tests::common::Gid;
 use simulator::{Lock, Sim};
 
-use super::solution::{Adapter, MakeEnd, Place, RegisteredSolution, Solution};
+use super::solution::{MakeEnd, Place, adapter};
 
 /// The number of servers in each group and in the controller.
 pub const SERVERS_PER_GROUP: usize = 3;
 
 /// A replica group: the servers that replicate the same shards with Raft.
-pub struct Group<S: Solution = RegisteredSolution> {
+pub struct Group {
     /// The group's ID at the controller.
     pub gid: Gid,
     /// Its servers, and the links between them.
-    pub cluster: Cluster<S::Server>,
+    pub cluster: Cluster<ServerHandle>,
     ends: Arc<EndpointFactory>,
     raft_state_bytes_max: Option<usize>,
     /// The names of each running server's endpoints to the controller.
@@ -234,7 +234,7 @@ impl EndpointFactory {
     }
 }
 
-impl<S: Solution> Group<S> {
+impl Group {
     pub(crate) fn new(
         sim: &Sim,
         ends: &Arc<EndpointFactory>,
@@ -275,9 +275,8 @@ impl<S: Solution> Group<S> {
             controller,
             make_end: self.ends.make_end(&me),
         };
-        let server = self.cluster.on_behalf_of(i, || S::adapter().start_server(place));
-        let controls = server_controls(S::adapter(), server.clone());
-        self.cluster.install_server(i, S::from_handle(server), controls);
+        let server = self.cluster.on_behalf_of(i, || adapter().start_server(place));
+        self.cluster.install_server(i, server.clone(), server_controls(server));
         self.cluster.connect(i);
     }
 
@@ -301,11 +300,11 @@ impl<S: Solution> Group<S> {
 
 /// Returns the callbacks through which the cluster manages a server. The status that they report
 /// includes the server's shards, if the solution reports them.
-fn server_controls(adapter: &'static dyn Adapter, server: ServerHandle) -> ServerControls {
+fn server_controls(server: ServerHandle) -> ServerControls {
     let controls = server.clone().controls();
     let of_raft = controls.status;
     let status = move || {
-        let (raft, shards) = (of_raft()?, adapter.describe(&server));
+        let (raft, shards) = (of_raft()?, adapter().describe(&server));
         Some(shards.map_or_else(|| raft.clone(), |shards| format!("{raft}, {shards}")))
     };
     ServerControls { status: Box::new(status), ..controls }

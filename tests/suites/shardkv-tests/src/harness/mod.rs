@@ -15,19 +15,15 @@ mod solution;
 pub use self::{
     appenders::{AppenderSettings, Appenders},
     client::{Client, ExpectedValues, join_first_group_and_put_ten_keys},
-    config::Harness,
+    config::Config,
     group::{Group, SERVERS_PER_GROUP},
     random_ops::RandomOpClients,
-    script::Script,
+    script::ScriptedController,
     settings::Settings,
-    solution::{
-        Adapter, Clerk, ConfigurationLookup, ConfigurationOf, MakeEnd, Place, RegisteredSolution,
-        Solution, register,
-    },
+    solution::{Adapter, Clerk, ConfigurationLookup, MakeEnd, Place, register},
 };
 pub(crate) use self::{
-    config::{CONTROLLER_NAME_PREFIX, Config, start_controller},
+    config::{CONTROLLER_NAME_PREFIX, start_controller},
     group::{Delayed, Traffic},
-    script::ScriptedController,
     solution::key2shard,
 };

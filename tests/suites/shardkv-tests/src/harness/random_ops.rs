@@ -7,7 +7,7 @@ use std::sync::{
 
 use tokio::task::JoinHandle;
 
-use super::{config::Harness, solution::Solution};
+use super::config::Config;
 
 /// Ten clients that run random operations on ten keys.
 pub struct RandomOpClients {
@@ -17,7 +17,7 @@ pub struct RandomOpClients {
 
 impl RandomOpClients {
     /// Starts the clients, which record their operations in the harness's log.
-    pub fn start<S: Solution>(cfg: &Harness<S>) -> RandomOpClients {
+    pub fn start(cfg: &Config) -> RandomOpClients {
         let done = Arc::new(AtomicBool::new(false));
         let clients = (0..10)
             .map(|_| tokio::spawn(run_random_operations(cfg.clone(), done.clone())))
@@ -41,7 +41,7 @@ impl RandomOpClients {
 
 /// Runs one client. Half of its operations are appends, one in twenty is a put, and the rest are
 /// gets.
-async fn run_random_operations<S: Solution>(cfg: Harness<S>, done: Arc<AtomicBool>) {
+async fn run_random_operations(cfg: Config, done: Arc<AtomicBool>) {
     cfg.sim().yield_randomly().await;
     let mut client = cfg.make_client().with_operation_log();
     while !done.load(Ordering::Acquire) {

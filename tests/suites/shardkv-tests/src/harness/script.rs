@@ -5,20 +5,17 @@
 //! no Raft, log or rebalancing involved. A configuration is written as one character per shard: the
 //! group's index in the harness (`0`, `1`, `2`), or `.` for an unassigned shard.
 
-use std::{marker::PhantomData, sync::Arc};
+use std::sync::Arc;
 
 use labrpc::Server;
-use shardctrler_tests::{
-    Solution as _,
-    common::{Config as Configuration, ConfigNum, Gid, N_SHARDS, NO_GROUP},
-};
+use shardctrler_tests::common::{Config as Configuration, ConfigNum, Gid, N_SHARDS, NO_GROUP};
 use simulator::{Lock, Sim};
 
 use super::{
-    config::Harness,
+    config::Config,
     group::{Group, SERVERS_PER_GROUP},
     settings::Settings,
-    solution::{ConfigurationOf, RegisteredSolution, Solution},
+    solution::adapter,
 };
 
 /// The name prefix of the servers that answer from the list.
@@ -27,29 +24,22 @@ const SCRIPTED_CONTROLLER_PREFIX: &str = "script";
 /// The reason for skipping a test whose script the controller's clerks could not query.
 const OTHER_CONTROLLER_SKIP_REASON: &str = "this test imitates the reference controller's protocol, so it cannot run with any other controller";
 
-/// The scripted controller as the tests of this crate use it.
-pub(crate) type ScriptedController = Script<RegisteredSolution>;
-
 /// An append-only list of configurations, which a test writes and which the groups query in place
 /// of the real controller.
 #[derive(Clone)]
-pub struct Script<S> {
+pub struct ScriptedController {
     list: Arc<Lock<Vec<Configuration>>>,
-    solution: PhantomData<S>,
 }
 
-impl<S: Solution> Script<S> {
+impl ScriptedController {
     /// Starts all groups and prints the test's title. The list holds only configuration 0, in which
     /// all shards are unassigned. There may be up to ten groups.
-    pub fn start_with(sim: &Sim, settings: Settings) -> (Harness<S>, Self) {
-        let cfg = Harness::new_querying(sim, SCRIPTED_CONTROLLER_PREFIX, settings);
-        let script = Self {
-            list: Arc::new(Lock::new(vec![Configuration::default()])),
-            solution: PhantomData,
-        };
+    pub fn start_with(sim: &Sim, settings: Settings) -> (Config, Self) {
+        let cfg = Config::new_querying(sim, SCRIPTED_CONTROLLER_PREFIX, settings);
+        let script = Self { list: Arc::new(Lock::new(vec![Configuration::default()])) };
         for i in 0..SERVERS_PER_GROUP {
             let list = script.clone();
-            let service = S::adapter()
+            let service = adapter()
                 .query_service(Box::new(move |num| list.configuration_or_newest(num)))
                 .unwrap_or_else(|| sim.skip_for_design(OTHER_CONTROLLER_SKIP_REASON));
             cfg.net().add_server(
@@ -68,22 +58,18 @@ impl<S: Solution> Script<S> {
     }
 
     /// Appends a configuration to the list, and returns it.
-    pub fn add_configuration(&self, cfg: &Harness<S>, shards: &str) -> ConfigurationOf<S> {
+    pub fn add_configuration(&self, cfg: &Config, shards: &str) -> Configuration {
         let mut list = self.list.lock();
         let next = parse_configuration(cfg, list.len(), shards)
             .unwrap_or_else(|reason| cfg.sim().fail(reason));
         list.push(next.clone());
         cfg.shared.sight.record_configuration(&next);
-        S::Controller::from_common(next)
+        next
     }
 }
 
 /// Parses one configuration.
-fn parse_configuration<S: Solution>(
-    cfg: &Harness<S>,
-    num: usize,
-    text: &str,
-) -> Result<Configuration, String> {
+fn parse_configuration(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> {
     let all = cfg.all_group_indices();
     let names: Vec<String> = all.iter().map(usize::to_string).collect();
     let names = names.join(", ");
@@ -93,7 +79,7 @@ fn parse_configuration<S: Solution>(
              the index of a group ({names}) or `.` for an unassigned shard"
         )
     };
-    let groups: Vec<&Group<S>> = all.iter().map(|&group| cfg.group(group)).collect();
+    let groups: Vec<&Group> = all.iter().map(|&group| cfg.group(group)).collect();
     let gid = |character: char| match character {
         '.' => Ok(NO_GROUP),
         _ => {
@@ -103,7 +89,7 @@ fn parse_configuration<S: Solution>(
     };
     let shards: Vec<_> = text.chars().map(gid).collect::<Result<_, _>>()?;
     let shards = shards.try_into().map_err(|_| wrong())?;
-    let has_any = |group: &&Group<S>| -> bool {
+    let has_any = |group: &&Group| -> bool {
         let shards: &[Gid; N_SHARDS] = &shards;
         shards.contains(&group.gid)
     };

@@ -17,7 +17,7 @@ use shardctrler_tests::common::{Config as Configuration, ConfigNum, Gid};
 use simulator::{Lock, Payload, Sim};
 use trace::gid_of;
 
-use super::solution::Adapter;
+use super::solution::key2shard;
 
 /// How many leading characters of a value are used to recognise it.
 const VALUE_PREFIX_LENGTH: usize = 32;
@@ -27,15 +27,15 @@ const PENDING_CONTROLLER_REPLIES_MAX: usize = 100;
 
 /// Watches the network's messages for configurations and shard transfers. Clones share their
 /// observations.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct ShardObserver(Arc<Lock<Observations>>);
 
 // These collections are `BTreeMap`s and `BTreeSet`s, because creating one more hash map would
 // change the seeds of the hash maps in the code under test.
 /// What the test has learned about configurations and shard transfers by inspecting the network's
 /// messages.
+#[derive(Default)]
 struct Observations {
-    adapter: &'static dyn Adapter,
     /// Each configuration as it is encoded in a message.
     configurations: BTreeMap<ConfigNum, Vec<u8>>,
     /// The beginnings of the last two values of each key.
@@ -49,18 +49,6 @@ struct Observations {
 }
 
 impl ShardObserver {
-    pub(crate) fn new(adapter: &'static dyn Adapter) -> Self {
-        let (configurations, keys, heard, carried, unread) = Default::default();
-        Self(Arc::new(Lock::new(Observations {
-            adapter,
-            configurations,
-            keys,
-            heard,
-            carried,
-            unread,
-        })))
-    }
-
     /// Starts inspecting the messages of this network, if the run is recorded.
     pub(crate) fn watch(&self, sim: &Sim, net: &Network) {
         let (sight, sim) = (self.clone(), sim.clone());
@@ -154,7 +142,7 @@ impl Observations {
             if contains_subslice(bytes, &name)
                 && values.iter().any(|value| contains_subslice(bytes, value.as_bytes()))
             {
-                shards.entry(self.adapter.key2shard(key)).or_default().push(key);
+                shards.entry(key2shard(key)).or_default().push(key);
             }
         }
         let newest = self.configurations.keys().next_back().copied().unwrap_or(0);

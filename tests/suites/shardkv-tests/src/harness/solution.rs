@@ -64,24 +64,6 @@ pub trait Clerk: Send + Sync {
     fn append<'a>(&'a mut self, key: &'a str, value: &'a str) -> OpaqueCall<'a, ()>;
 }
 
-/// A sharded service that a [`Harness`](crate::Harness) can start.
-pub trait Solution: Clone + Send + Sync + 'static {
-    /// The solution of Lab 4A on which the service runs.
-    type Controller: shardctrler_tests::Solution;
-    /// The type in which the harness returns a server to a test.
-    type Server: Clone + Send + Sync;
-
-    /// Returns the adapter that creates the servers and clerks.
-    fn adapter() -> &'static dyn Adapter;
-    /// Returns the server that the adapter has started.
-    fn from_handle(handle: ServerHandle) -> Self::Server;
-    /// Reverses [`Solution::from_handle`].
-    fn to_handle(server: Self::Server) -> ServerHandle;
-}
-
-/// The type in which a test of the solution `S` receives a configuration.
-pub type ConfigurationOf<S> = <<S as Solution>::Controller as shardctrler_tests::Solution>::Config;
-
 /// A test is a plain function of its simulation, so it finds the solution here.
 static ADAPTER: OnceLock<&dyn Adapter> = OnceLock::new();
 
@@ -93,32 +75,10 @@ pub fn register(adapter: &'static dyn Adapter) {
 
 /// Returns the adapter that was passed to [`register`].
 pub(crate) fn adapter() -> &'static dyn Adapter {
-    *ADAPTER.get().expect("the suite registers its solution before it returns any test")
+    *ADAPTER.get().expect("a test program calls the suite's `register` before it runs a test")
 }
 
 /// Returns the shard of a key, according to the registered solution.
 pub(crate) fn key2shard(key: &str) -> usize {
     adapter().key2shard(key)
-}
-
-/// The solution that was passed to [`register`], with the controller that was passed to
-/// [`shardctrler_tests::register`].
-#[derive(Clone, Copy, Debug)]
-pub struct RegisteredSolution;
-
-impl Solution for RegisteredSolution {
-    type Controller = shardctrler_tests::RegisteredSolution;
-    type Server = ServerHandle;
-
-    fn adapter() -> &'static dyn Adapter {
-        adapter()
-    }
-
-    fn from_handle(handle: ServerHandle) -> ServerHandle {
-        handle
-    }
-
-    fn to_handle(server: ServerHandle) -> ServerHandle {
-        server
-    }
 }

@@ -189,7 +189,7 @@ async fn query_at_old_leader_4a(sim: Sim) {
     story.complete("The first Query", cfg.make_client(&ALL).query(NEWEST)).await;
     let old = stage.leader().await;
     let others: Vec<usize> = ALL.into_iter().filter(|&i| i != old).collect();
-    cfg.partition(&others, &[old]);
+    cfg.cluster().partition(&others, &[old]);
     story.add(format!("The leader, server {old}, was cut off from the other servers."));
     story.complete("A Join at those servers", cfg.make_client(&others).join(groups(&[7]))).await;
     story.add("They executed the first Join.");
@@ -365,7 +365,7 @@ async fn change_at_old_leader_4a(sim: Sim) {
     sleep(EXECUTION_TIME).await;
     let old = stage.leader().await;
     let others: Vec<usize> = ALL.into_iter().filter(|&i| i != old).collect();
-    cfg.partition(&others, &[old]);
+    cfg.cluster().partition(&others, &[old]);
     story.add(format!("The leader, server {old}, was cut off from the other servers."));
     let mut client = cfg.make_client(&others);
     story.complete("A Join at those servers", client.join(groups(&[7]))).await;

@@ -9,7 +9,7 @@ use tokio::{
 
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
-    harness::{Config, Delayed, RegisteredSolution, SERVERS_PER_GROUP, Settings, start_controller},
+    harness::{Config, Delayed, SERVERS_PER_GROUP, Settings, start_controller},
     ms,
 };
 
@@ -78,7 +78,7 @@ async fn retry_in_group_4b(sim: Sim) {
 async fn wrong_group_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, None).await;
     let Stage { cfg, story, .. } = &stage;
-    let misleading = start_controller::<RegisteredSolution>(&sim, cfg.net(), "misled");
+    let misleading = start_controller(&sim, cfg.net(), "misled");
     let (wrong, mut administrator) = (cfg.group(B), cfg.make_controller_clerk("misled"));
     let joined = administrator.join([(wrong.gid, wrong.server_names())].into()).await;
     sim.check(joined.is_ok(), format!("the second controller refused: {joined:?}"));
