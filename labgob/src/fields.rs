@@ -1,6 +1,5 @@
 //! Walks any serializable value by the names of its fields. The simulator's traces and checks use
-//! this to read the messages of any solution, whatever its types are. The real servers do not use
-//! it.
+//! this to read the messages of any solution, whatever its types are.
 
 mod text;
 

@@ -34,8 +34,7 @@
 //! of its variant. This has two consequences:
 //!
 //! * **The order of fields and variants matters.** Swapping two fields, or inserting a variant in
-//!   the middle, changes the format. Data that was saved earlier is then misread or rejected. If a
-//!   type is stored on disk, write a test for its [`layout`].
+//!   the middle, changes the format. Data that was saved earlier is then misread or rejected.
 //! * **serde treats `Vec<u8>` as a list of numbers**, and processes it byte by byte. `bytes::Bytes`
 //!   has the same encoding but is copied in one step, so prefer it for payloads.
 //!
@@ -97,16 +96,13 @@
 //! * `stream.rs` encodes several values in sequence.
 //! * `lent.rs` avoids copying payloads.
 //! * `round_trip.rs` is a check for tests.
-//! * `layout.rs` describes a type's encoding, and `layout_change.rs` compares two descriptions.
+//! * `fields.rs` walks any value by the names of its fields, so that a trace can show a message.
 //! * `watch.rs` reports which types a function encodes and decodes. The labs do not compile it.
-//! * `fields.rs` walks any value by the names of its fields.
 
 mod deserializer;
 mod error;
 mod fault;
 pub mod fields;
-mod layout;
-mod layout_change;
 pub mod lent;
 mod readable;
 mod reader;
@@ -119,8 +115,6 @@ pub mod watch;
 mod writer;
 
 pub use error::{DecodeError, EncodeError};
-pub use layout::{has_unknown_parts, is_finding_layout, layout};
-pub use layout_change::check_layout_change;
 pub use readable::{VariantDigest, check_readable, check_received};
 pub use round_trip::{check_round_trip, warnings};
 pub use stream::{Decoder, Encoder};

@@ -245,7 +245,7 @@ fn element_of_sequence(name: &[u8]) -> Option<&[u8]> {
 
 /// A multiply-and-fold hash that processes eight bytes at a time. Names are about fifty bytes long,
 /// so hashing one byte by byte would cost more than encoding a small message.
-pub(crate) fn hash(seed: u64, mut bytes: &[u8]) -> u32 {
+fn hash(seed: u64, mut bytes: &[u8]) -> u32 {
     let mut state = seed ^ (bytes.len() as u64).wrapping_mul(HASH_MULTIPLIER);
     while let Some((word, rest)) = bytes.split_first_chunk::<8>() {
         state = mix_bits(state ^ u64::from_le_bytes(*word));

@@ -5,9 +5,10 @@ use std::any::type_name;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
+use labgob_layout::check_layout_change;
 use serde::de::DeserializeOwned;
 
-use crate::{Tag, check_layout_change};
+use crate::Tag;
 
 thread_local! {
     /// `None` unless this thread is in [`watch`].

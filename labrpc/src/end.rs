@@ -17,27 +17,24 @@ use crate::{
     observer::{RequestFields, is_tracing_enabled},
     state::Shared,
     tasks,
+    transport::{Transport, decode_reply},
 };
 
 /// A one-way endpoint for calling one server, created by
 /// [`Network::make_end`](crate::Network::make_end). Many calls can use it at the same time. Call
 /// [`End::client`] to get a typed client.
 #[derive(Clone)]
-pub struct End(pub(crate) Transport);
+pub struct End(Delivery);
 
 /// The means by which an end's calls are delivered.
 #[derive(Clone)]
-pub(crate) enum Transport {
+enum Delivery {
     /// The simulated network, and this end's index in it.
     Network(Arc<Shared>, usize),
     /// The simulated network of another process, and this end's number there.
     Carrier(Arc<dyn Carrier>, u64),
-    #[cfg(feature = "tcp")]
-    Real {
-        transport: crate::tcp::Transport,
-        /// See [`End::lenient`].
-        is_lenient: bool,
-    },
+    /// A replacement for the simulated network.
+    Transport(Arc<dyn Transport>),
 }
 
 /// Passes calls from a process that has no simulated network to the process that runs the network.
@@ -70,11 +67,22 @@ impl fmt::Debug for End {
 impl End {
     /// Creates an end whose calls are delivered by `carrier`.
     pub fn carried(carrier: Arc<dyn Carrier>, number: u64) -> Self {
-        End(Transport::Carrier(carrier, number))
+        End(Delivery::Carrier(carrier, number))
+    }
+
+    /// Creates an end whose calls are delivered by `transport`.
+    pub fn over(transport: Arc<dyn Transport>) -> Self {
+        End(Delivery::Transport(transport))
+    }
+
+    /// Returns the transport of an end that [`End::over`] has created.
+    pub fn transport(&self) -> Option<&dyn Transport> {
+        let Delivery::Transport(transport) = &self.0 else { return None };
+        Some(&**transport)
     }
 
     pub(crate) fn new(shared: Arc<Shared>, id: usize) -> Self {
-        End(Transport::Network(shared, id))
+        End(Delivery::Network(shared, id))
     }
 
     /// Sends an encoded request immediately. The future returns the encoded reply, or `None` if the
@@ -106,32 +114,21 @@ impl End {
         request: Vec<u8>,
         fields: Option<&str>,
     ) -> impl Future<Output = Option<Vec<u8>>> + Send + use<> {
-        if let Transport::Carrier(carrier, number) = &self.0 {
+        if let Delivery::Carrier(carrier, number) = &self.0 {
             return carrier.call(*number, method, request).map(Result::ok).left_future();
         }
-        let Transport::Network(shared, end) = &self.0 else {
+        let Delivery::Network(shared, end) = &self.0 else {
             panic!("labrpc: only a network or a carrier forwards calls")
         };
         delivery::send(
             shared,
             *end,
-            service_name_of(method),
+            service_name_of(method).into(),
             tarpc::context::current(),
             (method, RequestFields::Text(fields)),
             request,
         )
         .right_future()
-    }
-
-    /// Returns a clone of this end on which [`ClientEnd::strict`] has no effect. A server gives
-    /// such ends to the clerks inside it, so that a faulty peer cannot stop the server.
-    #[must_use]
-    pub fn lenient(&self) -> End {
-        #[cfg(feature = "tcp")]
-        if let Transport::Real { transport, .. } = &self.0 {
-            return End(Transport::Real { transport: transport.clone(), is_lenient: true });
-        }
-        self.clone()
     }
 
     /// Returns a typed client end for one tarpc service.
@@ -141,12 +138,11 @@ impl End {
 
     fn server_name(&self) -> Option<String> {
         match &self.0 {
-            Transport::Network(shared, id) => {
+            Delivery::Network(shared, id) => {
                 shared.lock_state().server_name(*id).map(str::to_owned)
             }
-            Transport::Carrier(carrier, number) => carrier.server_name(*number),
-            #[cfg(feature = "tcp")]
-            Transport::Real { transport, .. } => transport.server_name(),
+            Delivery::Carrier(carrier, number) => carrier.server_name(*number),
+            Delivery::Transport(transport) => transport.server_name(),
         }
     }
 }
@@ -159,8 +155,7 @@ pub struct ClientEnd<Req, Resp> {
     end: End,
     /// Whether each call runs in its caller's task. See [`ClientEnd::attended`].
     is_attended: bool,
-    /// Whether an unreadable reply causes a panic over TCP too. See [`ClientEnd::strict`].
-    #[cfg_attr(not(feature = "tcp"), expect(dead_code, reason = "only TCP can be lenient"))]
+    /// Whether a transport should panic at an unreadable reply. See [`ClientEnd::strict`].
     is_strict: bool,
     types: PhantomData<fn(Req) -> Resp>,
 }
@@ -191,27 +186,11 @@ impl<Req, Resp> ClientEnd<Req, Resp> {
         ClientEnd { is_attended: true, ..self }
     }
 
-    /// Makes a call over TCP panic if its reply cannot be encoded or decoded, as a call on the
-    /// simulated network does. This suits a client that would otherwise retry forever. By default
-    /// such a reply counts as lost, so that a faulty peer cannot stop a server.
+    /// Asks a [`Transport`] to panic if a reply cannot be encoded or decoded, as the simulated
+    /// network always does. This suits a client that would otherwise retry forever.
     #[must_use]
     pub fn strict(self) -> Self {
         ClientEnd { is_strict: true, ..self }
-    }
-
-    /// Gives an end that calls over TCP its own connections, so that its requests do not wait
-    /// behind those of its earlier clones. Any other end is returned unchanged.
-    #[must_use]
-    pub fn with_own_connections(self) -> Self {
-        #[cfg(feature = "tcp")]
-        if let Transport::Real { transport, is_lenient } = &self.end.0
-            && let crate::tcp::Transport::Tcp(link) = transport
-        {
-            let transport = crate::tcp::Transport::Tcp(link.unconnected_copy());
-            let end = End(Transport::Real { transport, is_lenient: *is_lenient });
-            return ClientEnd { end, ..self };
-        }
-        self
     }
 
     /// Returns the name of the server that this end is connected to, for events and reports.
@@ -258,8 +237,7 @@ where
     /// # Panics
     /// Panics if the request cannot be encoded. On the simulated network, also panics if the server
     /// cannot decode the request, or the reply cannot be encoded or decoded. As in the course's
-    /// labrpc, these are programming errors, which a retry would only repeat. For TCP, see
-    /// [`ClientEnd::strict`].
+    /// labrpc, these are programming errors, which a retry would only repeat.
     ///
     /// # Cancel safety
     /// Once the future has been polled, dropping it does not withdraw the request. The handler may
@@ -271,9 +249,9 @@ where
         let bytes = labgob::encode(asked)
             .unwrap_or_else(|e| panic!("labrpc: cannot encode {}: {e}", asked.name()));
         let reply = match &self.end.0 {
-            Transport::Network(shared, end) => {
+            Delivery::Network(shared, end) => {
                 let said = (asked.name(), RequestFields::Typed(&asked));
-                let mut call = delivery::send(shared, *end, service, context, said, bytes);
+                let mut call = delivery::send(shared, *end, service.into(), context, said, bytes);
                 drop(request);
                 if !self.is_attended {
                     call.continue_in_own_task();
@@ -284,7 +262,7 @@ where
                 };
                 tasks::track_rpc_call(call, sender).await
             }
-            Transport::Carrier(carrier, number) => {
+            Delivery::Carrier(carrier, number) => {
                 let reply = if is_tracing_enabled() {
                     carrier.call_described(*number, asked.name(), bytes, in_words(&asked))
                 } else {
@@ -293,11 +271,11 @@ where
                 drop(request);
                 reply.await.ok()
             }
-            #[cfg(feature = "tcp")]
-            Transport::Real { transport, is_lenient } => {
+            Delivery::Transport(transport) => {
+                let reply = transport.call(service, context, bytes, self.is_strict);
                 drop(request);
-                let reply = transport.call(&service, context, bytes).await;
-                return crate::tcp::decode_reply(reply, self.is_strict && !is_lenient);
+                let reply = reply.await.ok_or_else(no_answer)?;
+                return decode_reply(&**transport, reply, self.is_strict).ok_or_else(no_answer);
             }
         };
         let reply = reply.ok_or_else(no_answer)?;
@@ -306,6 +284,6 @@ where
 }
 
 /// Returns the service part of `Service.method`, which ends at the last dot.
-fn service_name_of(request_name: &str) -> Arc<str> {
-    request_name.rsplit_once('.').map_or(request_name, |(service, _)| service).into()
+fn service_name_of(request_name: &str) -> &str {
+    request_name.rsplit_once('.').map_or(request_name, |(service, _)| service)
 }

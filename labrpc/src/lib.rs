@@ -25,8 +25,10 @@
 //! * `state.rs` holds the ends and servers, and decides what happens to each message. It asks the
 //!   random stream (`random.rs`, with the probabilities in [`constants`] or in [`Faults`]), or a
 //!   [`Chooser`].
-//! * [`frames`] encodes messages for a socket. With the feature `tcp`, the module `tcp` uses it to
-//!   connect ends and servers over real sockets.
+//! * `observer.rs` reports each message to the trace and to a test's [`Listener`]. `pace.rs`
+//!   notices a program that sends requests in an endless loop.
+//! * `timeout.rs` has the timer with which the labs' clerks give up an attempt.
+//! * [`transport`] lets another crate take the place of the simulated network.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -36,16 +38,14 @@ pub mod constants;
 mod delivery;
 mod end;
 mod faults;
-pub mod frames;
 mod network;
 mod observer;
 mod pace;
 mod random;
 mod server;
 mod state;
-#[cfg(feature = "tcp")]
-pub mod tcp;
 mod timeout;
+pub mod transport;
 
 pub use chooser::{Chance, Chooser, Draw};
 pub use end::{Carrier, ClientEnd, End, no_answer};
@@ -54,5 +54,5 @@ pub use network::Network;
 pub use observer::{Listener, Message};
 pub use random::Latency;
 pub use server::{Server, Service};
-pub use timeout::{AttemptTimer, idle_timeout, idle_timeout_with};
+pub use timeout::AttemptTimer;
 pub use tokio::tasks;

@@ -158,8 +158,12 @@ impl Server {
         Ok(self.dispatch_foreign(service, context, request)?.map(reply_or_panic).boxed())
     }
 
-    /// Like [`Server::try_dispatch`], but a reply that cannot be encoded causes no panic.
-    pub(crate) fn dispatch_foreign(
+    /// Like [`Server::try_dispatch`], but if the reply cannot be encoded, the future returns the
+    /// reason instead of panicking.
+    ///
+    /// # Errors
+    /// Returns a description of what is wrong with the request.
+    pub fn dispatch_foreign(
         &self,
         service: &str,
         context: Context,

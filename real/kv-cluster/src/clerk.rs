@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use labrpc::idle_timeout;
+use labrpc_tcp::idle_timeout;
 use large_data::LARGE_DATA_THRESHOLD_BYTES;
 use shardkv::{MakeEnd, Owners, ServerRpcClient, answer_of_group, key2shard};
 use tarpc::{client::RpcError, context};

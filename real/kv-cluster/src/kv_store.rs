@@ -2,7 +2,8 @@
 
 use std::{io, slice, sync::Arc, time::Duration};
 
-use labrpc::{End, tcp::Wire};
+use labrpc::End;
+use labrpc_tcp::{Wire, guarded_end, lenient_end, local_end};
 use raft::{ServerId, Term};
 use raft_durable::DurableRaft;
 use redis_front_end::{Batch, ClientOptions, Dispatcher, Group, SLOTS, ShutdownLock, Store};
@@ -28,18 +29,18 @@ impl KvStore {
     /// order of Raft's peers. `reporter` describes this server to clients that ask for the leader.
     pub fn new(server: &KvServer, reporter: &StatusReporter, group: Vec<End>) -> KvStore {
         let (raft, services) = (server.raft().clone(), server.services().with(reporter.service()));
-        let (local, me) = (End::local(Arc::new(services)), raft.server_id());
+        let (local, me) = (local_end(Arc::new(services)), raft.server_id());
         let verified = |(server, end): (ServerId, &End)| {
             if server == me {
                 return local.clone();
             }
             let raft = raft.clone();
-            end.guarded(move || {
+            guarded_end(end, move || {
                 let raft = raft.clone();
                 async move { raft.verify_peer(server).await }
             })
         };
-        let group = group.iter().enumerate().map(verified).map(|end| end.lenient()).collect();
+        let group = group.iter().enumerate().map(verified).map(|end| lenient_end(&end)).collect();
         KvStore { raft, local, group, members: Members::default() }
     }
 }

@@ -180,7 +180,8 @@ impl Store for ShardStore {
 
 #[cfg(test)]
 mod tests {
-    use labrpc::{Latency, Network, tcp::Party};
+    use labrpc::{Latency, Network};
+    use labrpc_tcp::Party;
     use raft::Persister;
 
     use super::*;

@@ -8,7 +8,7 @@ use futures::future::select_all;
 use kvraft::{Clerk, StateMachine};
 use kvraft_durable::{DurableMachine, DurableServer};
 use labgob::{DecodeError, Decoder};
-use labrpc::tcp::Party;
+use labrpc_tcp::Party;
 use raft_durable::ServerConfig;
 use serde::{Deserialize, Serialize};
 

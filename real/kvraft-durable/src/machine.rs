@@ -19,7 +19,7 @@ pub type Call = (ClientId, Serial);
 
 /// A state machine that can run on a disk. Every item is optional, so an empty `impl` is enough.
 ///
-/// A server refuses to start if the [layout](labgob::layout) of its command, its output or a value
+/// A server refuses to start if the [layout](labgob_layout) of its command, its output or a value
 /// in its snapshot has changed other than by new variants at the end of an enum.
 pub trait DurableMachine: StateMachine<Output: Sync> + Sized {
     /// The numbers of earlier layouts whose bytes mean the same today, for example because only a

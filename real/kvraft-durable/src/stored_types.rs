@@ -1,6 +1,6 @@
 //! Keeps a service from misreading its directory after one of its types has changed.
 //!
-//! The directory records the [layouts](labgob::layout) of the command, of the output, and of each
+//! The directory records the [layouts](labgob_layout) of the command, of the output, and of each
 //! value in a snapshot, and also the tag of the log entries. Only a service's own code knows the
 //! types in its snapshots, so the server [watches](labgob::watch) what `restore` decodes. It does so
 //! before a snapshot with a new kind of value is saved, and after one has come from the leader. At
@@ -14,9 +14,10 @@ use std::{
 
 use kvraft::type_checks::{WriteSnapshot, restore_on_trial, restore_or_panic};
 use labgob::{
-    DecodeError, Decoder, Tag, VariantDigest, check_layout_change,
+    DecodeError, Decoder, Tag, VariantDigest,
     watch::{SeenTypes, TagMode, watch},
 };
+use labgob_layout::check_layout_change;
 use raft::log::Entry;
 use raft_disk::Storage;
 
@@ -177,7 +178,7 @@ impl StoredTypes {
 
     /// Records a layout, and warns of any parts that no later start can check.
     fn record(&self, subject: &str, layout: &str) -> Result<(), String> {
-        if labgob::has_unknown_parts(layout) {
+        if labgob_layout::has_unknown_parts(layout) {
             let advice = format!(
                 "a tuple hides the parts that are listed as unknown. Give its elements names, \
                  and declare with `SAME_BYTES_AS` that the bytes are unchanged:\n{layout}"

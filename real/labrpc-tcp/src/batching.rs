@@ -17,8 +17,10 @@ use tokio::{
     time::{Instant, Sleep, sleep},
 };
 
-use super::connection::MESSAGE_TAG;
-use crate::frames::{LastProgress, Transport, Wire, transport};
+use crate::{
+    connection::MESSAGE_TAG,
+    frames::{LastProgress, Transport, Wire, transport},
+};
 
 /// Once this many bytes are buffered, they are written before another message is accepted.
 const BUFFERED_BYTES_MAX: usize = 64 << 10;
@@ -29,7 +31,7 @@ const ALTERNATING_DIRECTIONS: u8 = 0b1010_1010;
 
 /// A transport that lets the other ready tasks add their messages before it flushes. It does not
 /// pause on a connection that carries one call at a time.
-pub(super) struct BatchingTransport<In, Out> {
+pub(crate) struct BatchingTransport<In, Out> {
     frames: Transport<In, Out>,
     /// One bit for each of the latest messages, which is 1 if it was sent and 0 if it was received.
     directions: u8,
@@ -41,7 +43,7 @@ pub(super) struct BatchingTransport<In, Out> {
 }
 
 impl<In: DeserializeOwned, Out: Serialize> BatchingTransport<In, Out> {
-    pub(super) fn new(wire: Box<dyn Wire>, progress: LastProgress) -> Self {
+    pub(crate) fn new(wire: Box<dyn Wire>, progress: LastProgress) -> Self {
         let mut frames =
             transport(wire, MESSAGE_TAG, MESSAGE_TAG, labgob::ENCODED_BYTES_MAX, progress);
         frames.set_backpressure_boundary(BUFFERED_BYTES_MAX);

@@ -12,6 +12,7 @@ use std::{
 use bytes::Bytes;
 use futures::{FutureExt, StreamExt, stream};
 use labgob::Tag;
+use labrpc::transport::report_progress;
 use serde::{Deserialize, Serialize};
 use tarpc::{
     RequestName,
@@ -23,30 +24,32 @@ use tokio::{
     time::Instant,
 };
 
-use super::{CALL_MAX, batching::BatchingTransport};
 use crate::{
+    CALL_MAX,
+    batching::BatchingTransport,
     frames::{LastProgress, Wire},
-    timeout::{self, idle_timeout},
+    idle_timeout,
 };
 
 /// The tag of every message. It is explicit, because two builds that speak the same protocol may
 /// define their types in different modules.
-pub(super) const MESSAGE_TAG: Tag = Tag::new("labrpc message");
+pub(crate) const MESSAGE_TAG: Tag = Tag::new("labrpc message");
 
 /// The kind of error with which a server reports that its handler has run, but the reply cannot be
 /// encoded. It refuses a request with any other kind. Only this kind survives the trip, because
 /// tarpc writes a kind's number as a signed integer and reads it as an unsigned one, and this
 /// number is 0.
-pub(super) const UNENCODABLE_REPLY: ErrorKind = ErrorKind::NotFound;
+pub(crate) const UNENCODABLE_REPLY: ErrorKind = ErrorKind::NotFound;
 
-/// An encoded request, or one piece of a large one, with the name of its service.
+/// An encoded request, or one piece of a large one, with the name of its service. A client shares
+/// the name instead of copying it, which does not change the encoding.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Packet {
-    pub(super) service: String,
+pub(crate) struct Packet<Name = String> {
+    pub(crate) service: Name,
     /// The position of these bytes in the request.
-    pub(super) offset: u64,
-    pub(super) is_last: bool,
-    pub(super) bytes: Bytes,
+    pub(crate) offset: u64,
+    pub(crate) is_last: bool,
+    pub(crate) bytes: Bytes,
     /// A lock that holds back whatever must follow this packet. It is released when the packet has
     /// been written, or will never be. Polling a call once would not do, because that may queue
     /// nothing, for example if tokio's budget is spent.
@@ -54,20 +57,20 @@ pub(super) struct Packet {
     _turn: Option<OwnedMutexGuard<()>>,
 }
 
-impl Packet {
-    fn holding(self, turn: OwnedMutexGuard<()>) -> Packet {
+impl<Name> Packet<Name> {
+    fn holding(self, turn: OwnedMutexGuard<()>) -> Self {
         Packet { _turn: Some(turn), ..self }
     }
 }
 
-impl RequestName for Packet {
+impl<Name: AsRef<str>> RequestName for Packet<Name> {
     fn name(&self) -> &str {
-        &self.service
+        self.service.as_ref()
     }
 }
 
 /// Requests above this size are sent in pieces.
-pub(super) const UNSPLIT_BYTES_MAX: usize = 1 << 20;
+pub(crate) const UNSPLIT_BYTES_MAX: usize = 1 << 20;
 
 /// The size of a piece. Each piece is acknowledged, which shows that the transfer is making
 /// progress.
@@ -86,8 +89,8 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A client connection. Clones share it.
 #[derive(Clone)]
-pub(super) struct Connection {
-    channel: Channel<Packet, Bytes>,
+pub(crate) struct Connection {
+    channel: Channel<Packet<Arc<str>>, Bytes>,
     /// The task that reads and writes the socket. It ends when the connection is closed.
     dispatch: AbortHandle,
     silent_since: Arc<std::sync::Mutex<Option<Silence>>>,
@@ -109,7 +112,7 @@ struct Silence {
 
 impl Connection {
     /// Creates a connection that sends its calls over `wire`.
-    pub(super) fn with_stream(wire: Box<dyn Wire>) -> Connection {
+    pub(crate) fn with_stream(wire: Box<dyn Wire>) -> Connection {
         let progress = LastProgress::default();
         let transport = BatchingTransport::new(wire, progress.clone());
         let client = client::new(client::Config::default(), transport);
@@ -132,7 +135,7 @@ impl Connection {
 
     /// Returns whether the connection has been closed, or a call has had no reply, and no large
     /// message has made progress, for longer than `SILENCE_TIMEOUT`.
-    pub(super) fn is_dead(&self) -> bool {
+    pub(crate) fn is_dead(&self) -> bool {
         if self.dispatch.is_finished() {
             return true;
         }
@@ -150,12 +153,16 @@ impl Connection {
             .get_or_insert_with(|| Silence { start, messages: self.progress.messages() });
     }
 
-    pub(super) async fn call(&self, service: &str, request: Bytes) -> Result<Bytes, RpcError> {
+    pub(crate) async fn call(
+        &self,
+        service: impl Into<Arc<str>>,
+        request: Bytes,
+    ) -> Result<Bytes, RpcError> {
         let start = Instant::now();
         self.record_waiting_since(start);
-        let mut answer = pin!(self.send(service, request));
+        let mut answer = pin!(self.send(service.into(), request));
         let answer = poll_fn(|context| {
-            timeout::report_progress(self.progress.time());
+            report_progress(self.progress.time());
             answer.as_mut().poll(context)
         });
         idle_timeout(CALL_MAX, answer).await.unwrap_or_else(|| {
@@ -167,9 +174,9 @@ impl Connection {
     }
 
     /// Sends a request, in pieces if it is a large one, and waits for the answer.
-    async fn send(&self, service: &str, mut bytes: Bytes) -> Result<Bytes, RpcError> {
+    async fn send(&self, service: Arc<str>, mut bytes: Bytes) -> Result<Bytes, RpcError> {
         let packet = |offset: usize, bytes, is_last| Packet {
-            service: service.into(),
+            service: service.clone(),
             offset: offset as u64,
             is_last,
             bytes,
@@ -196,14 +203,14 @@ impl Connection {
         self.send_packet(packet(bytes.len(), last, true).holding(turn)).await
     }
 
-    async fn send_packet(&self, packet: Packet) -> Result<Bytes, RpcError> {
+    async fn send_packet(&self, packet: Packet<Arc<str>>) -> Result<Bytes, RpcError> {
         let mut context = tarpc::context::current();
         context.deadline = (Instant::now() + PLACEHOLDER_TARPC_TIMEOUT).into_std();
         self.channel.call(context, packet).await
     }
 
     /// Returns whether both handles refer to the same connection.
-    pub(super) fn is_same(&self, other: &Connection) -> bool {
+    pub(crate) fn is_same(&self, other: &Connection) -> bool {
         Arc::ptr_eq(&self.silent_since, &other.silent_since)
     }
 }
@@ -213,19 +220,20 @@ mod tests {
     use std::future::ready;
 
     use futures::future::join;
+    use labrpc::{Server, Service};
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf, copy, duplex, split},
         time::timeout,
     };
 
-    use super::{super::listener::serve_requests, *};
-    use crate::{Server, Service};
+    use super::*;
+    use crate::listener::serve_requests;
 
     const SECOND: Duration = Duration::from_secs(1);
 
     impl Connection {
         /// Makes the connection look as if it had been silent for a long time.
-        pub(in crate::tcp) fn fall_silent(&self) {
+        pub(crate) fn fall_silent(&self) {
             let start = Instant::now() - 2 * SILENCE_TIMEOUT;
             *self.lock_silent_since() = Some(Silence { start, messages: self.progress.messages() });
         }
@@ -323,7 +331,7 @@ mod tests {
         /// The kind of message, the time until the deadline, the trace's ID, the span's ID, the
         /// sampling decision, the request's ID, and our packet.
         type Envelope = (u32, Duration, [u8; 16], u64, u32, u64, Packet);
-        assert_eq!(crate::tcp::PROTOCOL, 5, "record the frames of the new protocol");
+        assert_eq!(crate::PROTOCOL, 5, "record the frames of the new protocol");
 
         let (ours, mut theirs) = duplex(1 << 16);
         tokio::spawn(async move { serve_requests(Box::new(ours), "us", &echo_server()).await });

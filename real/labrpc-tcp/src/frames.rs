@@ -1,5 +1,5 @@
 //! Sends tarpc's messages over a socket, each encoded with labgob and prefixed with its length.
-//! Real servers and `mapreduce-jobs` use this module, but the simulated network does not.
+//! `mapreduce-jobs` uses this module too, without ends and servers.
 
 use std::{
     io,
@@ -62,13 +62,11 @@ struct ReceivedData {
 
 impl LastProgress {
     /// Returns the time of the last progress, or `None` if there has been none.
-    #[cfg(feature = "tcp")]
     pub(crate) fn time(&self) -> Option<Instant> {
         *self.0.large_message_at.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns how many messages have arrived, including replies that nobody awaited any more.
-    #[cfg(feature = "tcp")]
     pub(crate) fn messages(&self) -> u64 {
         self.0.messages.load(Ordering::Relaxed)
     }

@@ -8,8 +8,7 @@ use std::{
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::{GREETING_MAX, Party};
-use crate::frames::Wire;
+use crate::{GREETING_MAX, Party, Wire};
 
 /// The start of the greeting, which is the same in all versions.
 const GREETING_PREFIX: &str = "6.824-labrpc 1 ";
@@ -37,7 +36,7 @@ impl fmt::Display for BadName {
 impl std::error::Error for BadName {}
 
 /// Returns `name` if it is allowed in a greeting, and an error otherwise.
-pub(super) fn validate_name(name: &str) -> Result<&str, BadName> {
+pub(crate) fn validate_name(name: &str) -> Result<&str, BadName> {
     let is_name =
         (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_graphic());
     if is_name { Ok(name) } else { Err(BadName(name.into())) }
@@ -48,7 +47,7 @@ pub(super) fn validate_name(name: &str) -> Result<&str, BadName> {
 /// # Errors
 /// Returns `InvalidData` for a different program, version or cluster, `TimedOut` if the peer sends
 /// no greeting, and any I/O error of the connection.
-pub(super) async fn exchange_greetings(wire: &mut Box<dyn Wire>, us: &Party) -> io::Result<String> {
+pub(crate) async fn exchange_greetings(wire: &mut Box<dyn Wire>, us: &Party) -> io::Result<String> {
     let both = async {
         let line = format!("{GREETING_PREFIX}{PROTOCOL} {} {}\n", us.cluster, us.name);
         wire.write_all(line.as_bytes()).await?;

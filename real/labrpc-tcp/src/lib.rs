@@ -1,10 +1,12 @@
-//! Runs [`End`]s and [`Server`]s over TCP. Code that uses them works unchanged.
+//! Runs labrpc's [`End`]s and [`Server`](labrpc::Server)s over TCP. Code that uses them works
+//! unchanged.
 //!
 //! A [`Party`] is a named process in a cluster. It creates ends that call other processes, and
 //! listens for their calls:
 //!
 //! ```
-//! use labrpc::{Server, Service, tcp::Party};
+//! use labrpc::{Server, Service};
+//! use labrpc_tcp::Party;
 //! use tarpc::{context, server::Serve};
 //!
 //! #[tarpc::service]
@@ -31,22 +33,30 @@
 //!
 //! # What a caller can rely on
 //!
-//! The guarantees are those of the [simulated network](crate#what-a-caller-can-rely-on). A request
+//! The guarantees are those of the [simulated network](labrpc#what-a-caller-can-rely-on). A request
 //! is delivered at most once, because it is never resent. A call fails after [`CALL_MAX`] without a
 //! reply, unless a large message is still being transferred. The next call replaces a broken
 //! connection, with exponential backoff up to [`BACK_OFF_MAX`].
 //!
+//! A reply that cannot be encoded or decoded counts as lost, so that a faulty peer cannot stop a
+//! server. Only a [`strict`](labrpc::ClientEnd::strict) client panics.
+//!
 //! # Wire format
 //!
 //! Each side first sends a line that identifies it (`greeting.rs`). tarpc's messages follow, each
-//! encoded with [`labgob`] and prefixed with its length ([`frames`](crate::frames)). A peer that
+//! encoded with [`labgob`] and prefixed with its length ([`frames`]). A peer that
 //! sends anything else is disconnected, and the reason is logged.
+
+#![warn(clippy::disallowed_methods)]
 
 mod batching;
 mod connection;
+mod ends;
+pub mod frames;
 mod greeting;
 mod link;
 mod listener;
+mod timeout;
 mod tls;
 
 use std::{
@@ -55,21 +65,19 @@ use std::{
     time::Duration,
 };
 
-pub use crate::frames::Wire;
+pub use ends::{end_with_own_connections, guarded_end, lenient_end, local_end, routed_end};
+pub use frames::Wire;
 pub use greeting::{BadName, PROTOCOL};
 pub use listener::{Listener, next_connection, peek_first_byte};
+pub use timeout::idle_timeout;
 pub use tls::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Tls};
 
-use futures::future::BoxFuture;
-use labgob::Tag;
-use serde::de::DeserializeOwned;
+use labrpc::End;
 use socket2::{SockRef, TcpKeepalive};
-use tarpc::{client::RpcError, context::Context};
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::rustls;
 
-use self::link::ServerConnections;
-use crate::{End, Server, end, no_answer};
+use crate::{ends::Destination, link::ServerConnections};
 
 /// A call fails after this long without a reply or any progress.
 pub const CALL_MAX: Duration = Duration::from_secs(10);
@@ -84,97 +92,6 @@ pub const GREETING_MAX: Duration = Duration::from_secs(4);
 /// How long a connection may be idle before TCP sends a keepalive probe. Firewalls silently drop
 /// connections that are idle for a few minutes, and the next call would wait for [`CALL_MAX`].
 const KEEPALIVE_TIME: Duration = Duration::from_secs(30);
-
-/// The reason why a call has no result.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum CallFailure {
-    NoReply,
-    /// The handler has run, but its reply cannot be encoded or decoded, for the given reason.
-    UnreadableReply(String),
-}
-
-/// The means by which a real server's calls are delivered.
-#[derive(Clone)]
-pub(crate) enum Transport {
-    Tcp(Arc<ServerConnections>),
-    /// A direct call to a server in this process.
-    Local(Arc<Server>),
-    /// A function that chooses the end for each call.
-    Routed(Arc<dyn Fn() -> BoxFuture<'static, Option<End>> + Send + Sync>),
-}
-
-impl Transport {
-    pub(crate) async fn call(
-        &self,
-        service: &str,
-        context: Context,
-        request: Vec<u8>,
-    ) -> Result<Vec<u8>, CallFailure> {
-        match self {
-            Transport::Tcp(link) => link.call(service, request).await,
-            Transport::Routed(route) => {
-                let end::Transport::Real { transport, .. } =
-                    route().await.ok_or(CallFailure::NoReply)?.0
-                else {
-                    panic!("labrpc: a route must not lead to a simulated network")
-                };
-                Box::pin(transport.call(service, context, request)).await
-            }
-            Transport::Local(server) => {
-                let handler = server.dispatch(service, context, request, None);
-                let reply = handler.unwrap_or_else(|problem| panic!("labrpc: {problem}")).await;
-                reply.map_err(CallFailure::UnreadableReply)
-            }
-        }
-    }
-
-    pub(crate) fn server_name(&self) -> Option<String> {
-        match self {
-            Transport::Tcp(link) => Some(link.server_name().to_string()),
-            Transport::Local(_) | Transport::Routed(_) => None,
-        }
-    }
-}
-
-impl From<Transport> for End {
-    fn from(transport: Transport) -> End {
-        End(end::Transport::Real { transport, is_lenient: false })
-    }
-}
-
-impl End {
-    /// Creates an end that calls a server in this process. The handler runs in the caller's task,
-    /// and starts when the call is first polled.
-    pub fn local(server: Arc<Server>) -> End {
-        Transport::Local(server).into()
-    }
-
-    /// Creates an end that asks `route` where to send each call. If `route` returns `None`, the
-    /// call fails without being sent. The chosen end must not belong to a simulated network.
-    pub fn routed<F>(route: impl Fn() -> F + Send + Sync + 'static) -> End
-    where
-        F: Future<Output = Option<End>> + Send + 'static,
-    {
-        Transport::Routed(Arc::new(move || Box::pin(route()))).into()
-    }
-
-    /// Returns an end whose calls fail without being sent, unless `is_allowed` returns true. An end
-    /// of a simulated network stays unguarded, because that network has no wrong addresses.
-    #[must_use]
-    pub fn guarded<F>(&self, is_allowed: impl Fn() -> F + Send + Sync + 'static) -> End
-    where
-        F: Future<Output = bool> + Send + 'static,
-    {
-        let end = self.clone();
-        if !matches!(end.0, end::Transport::Real { .. }) {
-            return end;
-        }
-        End::routed(move || {
-            let (is_allowed, end) = (is_allowed(), end.clone());
-            async { is_allowed.await.then_some(end) }
-        })
-    }
-}
 
 /// The identity of a process: its name, its cluster, and optionally its TLS certificate.
 #[derive(Clone, Debug)]
@@ -212,13 +129,13 @@ impl Party {
 
     /// Creates an end that calls the process at `address` (`host:port`). It connects on first use.
     pub fn end(&self, address: &str) -> End {
-        Transport::Tcp(ServerConnections::new(self.clone(), address, None)).into()
+        Destination::Tcp(ServerConnections::new(self.clone(), address, None)).into_end()
     }
 
     /// Like [`Party::end`], but also checks that the process is called `name`. This keeps a mistake
     /// in a list of addresses from sending votes to the wrong server.
     pub fn end_to(&self, name: &str, address: &str) -> End {
-        Transport::Tcp(ServerConnections::new(self.clone(), address, Some(name))).into()
+        Destination::Tcp(ServerConnections::new(self.clone(), address, Some(name))).into_end()
     }
 
     /// Listens at `address` (`host:port`). Port 0 selects any free port.
@@ -288,28 +205,6 @@ async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
     stream.set_nodelay(true)?;
     SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_TIME))?;
     Ok(stream)
-}
-
-/// Decodes a reply. An unreadable reply counts as lost, unless the end
-/// [`is_strict`](crate::ClientEnd::strict).
-pub(crate) fn decode_reply<Resp: DeserializeOwned>(
-    reply: Result<Vec<u8>, CallFailure>,
-    is_strict: bool,
-) -> Result<Resp, RpcError> {
-    let problem = match reply {
-        Ok(mut reply) => {
-            Tag::of::<Resp>().replace(&mut reply);
-            match labgob::decode(&reply) {
-                Ok(reply) => return Ok(reply),
-                Err(error) => format!("cannot decode a reply: {error}"),
-            }
-        }
-        Err(CallFailure::UnreadableReply(problem)) => problem,
-        Err(CallFailure::NoReply) => return Err(no_answer()),
-    };
-    assert!(!is_strict, "labrpc: {problem}");
-    tracing::warn!("{problem}");
-    Err(no_answer())
 }
 
 #[cfg(test)]

@@ -14,12 +14,12 @@ use tokio::{
     time::Instant,
 };
 
-use super::{
-    BACK_OFF_MAX, CallFailure, Party,
+use crate::{
+    BACK_OFF_MAX, Party, Wire,
     connection::{Connection, UNENCODABLE_REPLY, UNSPLIT_BYTES_MAX},
+    ends::CallFailure,
     greeting,
 };
-use crate::frames::Wire;
 
 /// The first backoff delay. A failed call also takes at least this long, so that a caller that
 /// retries does not spin.
@@ -70,7 +70,7 @@ impl fmt::Debug for ServerConnections {
 }
 
 impl ServerConnections {
-    pub(super) fn new(us: Party, address: &str, name: Option<&str>) -> Arc<ServerConnections> {
+    pub(crate) fn new(us: Party, address: &str, name: Option<&str>) -> Arc<ServerConnections> {
         let (address, name) = (address.into(), name.map(Arc::from));
         Arc::new(ServerConnections {
             us,
@@ -94,12 +94,12 @@ impl ServerConnections {
     /// Sends a request once, and waits for the reply.
     pub(crate) async fn call(
         self: &Arc<Self>,
-        service: &str,
+        service: Arc<str>,
         bytes: Vec<u8>,
     ) -> Result<Vec<u8>, CallFailure> {
         let lane = self.connection_slot_for(bytes.len());
         if let Some(connection) = self.get_or_connect(lane).await {
-            match connection.call(service, bytes.into()).await {
+            match connection.call(service.clone(), bytes.into()).await {
                 Ok(bytes) => return Ok(bytes.into()),
                 Err(RpcError::Server(error)) if error.kind == UNENCODABLE_REPLY => {
                     return Err(CallFailure::UnreadableReply(error.detail));
@@ -215,7 +215,7 @@ mod tests {
             not_before: Some(start + SECOND),
             ..ConnectionSlot::default()
         };
-        assert_eq!(link.call("Echo", Vec::new()).await, Err(CallFailure::NoReply));
+        assert_eq!(link.call("Echo".into(), Vec::new()).await, Err(CallFailure::NoReply));
         assert_eq!(
             link.small.lock().await.failures,
             failures,
@@ -265,7 +265,7 @@ mod tests {
         let party = Party::new("test", "us").expect("the names are valid");
         let listener = party.listen("127.0.0.1:0").await.expect("any port");
         let link = ServerConnections::new(party, &listener.address().to_string(), None);
-        tokio::spawn(listener.serve_until_dropped(crate::Server::new()));
+        tokio::spawn(listener.serve_until_dropped(labrpc::Server::new()));
         *link.small.lock().await = ConnectionSlot { failures: 5, ..ConnectionSlot::default() };
         assert!(link.get_or_connect(&link.small).await.is_some(), "it listens");
         assert_eq!(link.small.lock().await.failures, 0);

@@ -17,6 +17,7 @@ use futures::{
     FutureExt, StreamExt,
     future::{Fuse, FusedFuture, join_all},
 };
+use labrpc::Server;
 use tarpc::{
     ServerError,
     context::Context,
@@ -25,15 +26,12 @@ use tarpc::{
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::{
+use crate::{
     GREETING_MAX, Party,
     batching::BatchingTransport,
     connection::{Packet, UNENCODABLE_REPLY},
-    greeting,
-};
-use crate::{
-    Server,
     frames::{LastProgress, Wire, accept_with_retry},
+    greeting,
 };
 
 /// A connection whose peer has not sent its greeting yet is closed once this many newer connections
@@ -84,7 +82,7 @@ pub struct Listener {
 }
 
 impl Listener {
-    pub(super) async fn bind(us: Party, address: &str) -> io::Result<Listener> {
+    pub(crate) async fn bind(us: Party, address: &str) -> io::Result<Listener> {
         let socket = TcpListener::bind(address).await?;
         let address = socket.local_addr()?;
         Ok(Listener { us, socket, address })
@@ -164,7 +162,7 @@ async fn serve_connection(
 ///
 /// Requests that arrive together share a task, so they all start before any task that they wake.
 /// With a task for each request, Raft would save and send each command on its own.
-pub(super) async fn serve_requests(
+pub(crate) async fn serve_requests(
     wire: Box<dyn Wire>,
     name: &str,
     server: &Arc<Server>,

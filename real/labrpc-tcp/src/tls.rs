@@ -15,8 +15,7 @@ use tokio_rustls::{
 };
 
 use self::certificates::{Certificates, PURPOSE_REMEDY, provider};
-use super::{GREETING_MAX, connect_tcp};
-use crate::frames::Wire;
+use crate::{GREETING_MAX, Wire, connect_tcp};
 
 /// The certificate of the authority that all sides trust.
 pub const AUTHORITY_FILE: &str = "ca.pem";
@@ -117,13 +116,13 @@ impl Tls {
     }
 
     /// Performs the server's side of the TLS handshake, with a timeout.
-    pub(super) async fn accept(&self, stream: impl Wire + 'static) -> io::Result<Box<dyn Wire>> {
+    pub(crate) async fn accept(&self, stream: impl Wire + 'static) -> io::Result<Box<dyn Wire>> {
         Ok(Box::new(timeout(GREETING_MAX, self.acceptor.accept(stream)).await??))
     }
 
     /// Performs the client's handshake. The server's certificate must be valid for the host in
     /// `address`.
-    pub(super) async fn connect(
+    pub(crate) async fn connect(
         &self,
         address: &str,
         stream: impl Wire + 'static,

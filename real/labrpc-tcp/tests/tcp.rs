@@ -8,10 +8,8 @@ use std::{
     time::Duration,
 };
 
-use labrpc::{
-    Server, Service,
-    tcp::{CALL_MAX, Listener, PROTOCOL, Party},
-};
+use labrpc::{Server, Service};
+use labrpc_tcp::{CALL_MAX, Listener, PROTOCOL, Party};
 use tarpc::{context, server::Serve};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, copy_bidirectional},

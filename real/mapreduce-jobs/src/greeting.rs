@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use labrpc::frames::Wire;
+use labrpc_tcp::frames::Wire;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// The first bytes that each side sends. A new protocol gets a new version number in the same

@@ -10,8 +10,8 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use labgob::Tag;
-pub(crate) use labrpc::frames::Wire;
-use labrpc::frames::{self, Transport};
+pub(crate) use labrpc_tcp::frames::Wire;
+use labrpc_tcp::frames::{self, Transport};
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 

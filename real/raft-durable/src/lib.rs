@@ -58,8 +58,9 @@ use std::{
 };
 
 use bytes::Bytes;
-use labgob::layout;
+use labgob_layout::layout;
 use labrpc::Server;
+use labrpc_tcp::end_with_own_connections;
 use raft::{ApplySender, Index, Raft, RaftEnd, ServerId, Status, Term, state::Core};
 use raft_disk::Storage;
 
@@ -108,8 +109,8 @@ impl DurableRaft {
     ) -> DurableRaft {
         let persister = persister.into();
         let transfer_peers: Vec<_> = peers.iter().cloned().map(RaftEnd::attended).collect();
-        let own_ends: Vec<_> =
-            transfer_peers.iter().cloned().map(RaftEnd::with_own_connections).collect();
+        let own_ends = peers.iter().map(|end| end_with_own_connections(end.untyped()));
+        let own_ends: Vec<RaftEnd> = own_ends.map(|end| end.client().attended()).collect();
         let state = Arc::new(ServerState {
             me,
             persister: persister.clone(),

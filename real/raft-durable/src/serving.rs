@@ -8,10 +8,8 @@ use std::{
     time::Duration,
 };
 
-use labrpc::{
-    End, Server,
-    tcp::{Listener, Party},
-};
+use labrpc::{End, Server};
+use labrpc_tcp::{Listener, Party};
 use raft::{ApplySender, RaftEnd, ServerId};
 use raft_disk::Storage;
 use tokio::time::timeout;

@@ -25,7 +25,7 @@ pub mod status;
 use std::{env, ffi::OsString, panic, process::ExitCode};
 
 use clap::Parser;
-use labrpc::tcp::PROTOCOL;
+use labrpc_tcp::PROTOCOL;
 use raft_disk::FORMAT;
 
 pub use process::{CONTROLLER, ServerProcess, owner, parse_owner};
@@ -101,7 +101,7 @@ fn exit_code(error: &anyhow::Error) -> u8 {
 fn exit_on_panic() {
     let print_panic = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {
-        if labgob::is_finding_layout() {
+        if labgob_layout::is_finding_layout() {
             return;
         }
         log::flush_before_exit(PANIC_EXIT_CODE);
@@ -134,7 +134,7 @@ mod tests {
     fn a_type_that_panics_while_its_layout_is_found_does_not_end_the_server() {
         if env::var_os("IS_CHILD").is_some() {
             exit_on_panic();
-            return assert_eq!(labgob::layout::<Positive>(), "u64\n");
+            return assert_eq!(labgob_layout::layout::<Positive>(), "u64\n");
         }
         let mut child = Command::new(env::current_exe().expect("the test has a path"));
         child.arg("a_type_that_panics").env("IS_CHILD", "1");

@@ -2,7 +2,7 @@
 
 use std::{fs, io, time::Duration};
 
-use labrpc::tcp::Wire;
+use labrpc_tcp::Wire;
 use raft_disk::Storage;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

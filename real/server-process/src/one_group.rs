@@ -7,7 +7,8 @@ use std::{
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use labrpc::{End, Service, tcp::Party};
+use labrpc::{End, Service};
+use labrpc_tcp::{Party, guarded_end};
 use raft_durable::GroupReport;
 use tarpc::{context, server::Serve};
 use tokio::{task::JoinHandle, time::Instant};
@@ -119,7 +120,7 @@ impl OneGroup {
     pub fn ends(&self) -> Vec<End> {
         let guard = |(server, end): (usize, &End)| {
             let group = self.clone();
-            end.guarded(move || group.clone().verify(server))
+            guarded_end(end, move || group.clone().verify(server))
         };
         self.connections.iter().enumerate().map(guard).collect()
     }

@@ -8,7 +8,7 @@ use std::{
 };
 
 use anyhow::Context;
-use labrpc::tcp::{Party, Wire, next_connection, peek_first_byte};
+use labrpc_tcp::{Party, Wire, next_connection, peek_first_byte};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tokio::{
     net::{TcpListener, lookup_host},

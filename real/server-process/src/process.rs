@@ -2,10 +2,8 @@
 
 use std::{io, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
-use labrpc::{
-    End, Server,
-    tcp::{Party, Tls},
-};
+use labrpc::{End, Server};
+use labrpc_tcp::{Party, Tls};
 use raft::{RaftEnd, ServerId};
 use raft_disk::Storage;
 use raft_durable::{DurableRaft, PreparedServer, ServerConfig};

@@ -10,7 +10,8 @@ use std::{
 };
 
 use anyhow::{Context, bail, ensure};
-use labrpc::{End, tcp::Party};
+use labrpc::End;
+use labrpc_tcp::Party;
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,

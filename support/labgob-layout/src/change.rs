@@ -4,10 +4,7 @@ use std::any::type_name;
 
 use serde::de::DeserializeOwned;
 
-use crate::{
-    layout::{ALIAS_KIND, ENUM_KIND, UNKNOWN_KIND, partial_layout},
-    tag,
-};
+use crate::{ALIAS_KIND, ENUM_KIND, UNKNOWN_KIND, partial_layout};
 
 /// The text that earlier releases recorded for a type that they could not describe.
 const NO_LAYOUT: &str = "no layout\n";
@@ -29,7 +26,7 @@ pub fn check_layout_change<T: DeserializeOwned>(
     let Some(recorded) = recorded.filter(|recorded| *recorded != NO_LAYOUT) else {
         return Ok(current);
     };
-    let number = tag::hash(0, recorded.as_bytes());
+    let number = number_of(recorded);
     let [old, new] = [recorded, &current].map(|layout| layout.lines().collect::<Vec<_>>());
     if same_bytes_as.contains(&number) || only_adds_variants(&old, &new) {
         return Ok(current);
@@ -39,6 +36,18 @@ pub fn check_layout_change<T: DeserializeOwned>(
          {recorded}The type now has:\n{current}",
         type_name::<T>()
     ))
+}
+
+/// Returns the hash that identifies a layout. It must never change, because users' programs list
+/// these numbers in `SAME_BYTES_AS`.
+fn number_of(layout: &str) -> u32 {
+    const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
+    let fold = |word: u64| word ^ (word >> 32);
+    let mix = |state: u64, word: u64| fold((state ^ word).wrapping_mul(MULTIPLIER));
+    let (words, tail) = layout.as_bytes().as_chunks();
+    let tail = tail.iter().fold(0, |tail, &byte| tail << 8 | u64::from(byte));
+    let words = words.iter().copied().map(u64::from_le_bytes).chain([tail]);
+    fold(words.fold((layout.len() as u64).wrapping_mul(MULTIPLIER), mix)) as u32
 }
 
 /// Compares two parts of layouts. Each is a line, followed by the lines of the parts inside it.

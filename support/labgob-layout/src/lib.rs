@@ -1,7 +1,7 @@
-//! Describes the encoding of a type as text. A test can compare this text with a recorded copy to
-//! detect any change of the format.
+//! Describes how labgob encodes a type, as text. A test or a server on a disk compares this text
+//! with a recorded copy, to detect any change of the format. No lab uses this crate.
 //!
-//! When serde deserializes a type, the type asks for each of its parts in turn. This module records
+//! When serde deserializes a type, the type asks for each of its parts in turn. This crate records
 //! those requests, and answers them with zeros and empty strings. An enum can take only one variant
 //! per pass, so the type is deserialized repeatedly until all variants have been seen.
 //!
@@ -9,6 +9,8 @@
 //! failures, and is answered differently after each one. A number or a string gets another value,
 //! an enum another variant, and a collection no elements. A struct is offered a single field, so
 //! that the fields after a failing one are recorded too.
+
+mod change;
 
 use std::any::type_name;
 use std::cell::Cell;
@@ -20,15 +22,17 @@ use serde::de::{
     MapAccess, SeqAccess, VariantAccess, Visitor,
 };
 
+pub use change::check_layout_change;
+
 /// The names of a struct's fields, or of an enum's variants.
 type FieldOrVariantNames = &'static [&'static str];
 
 /// The kind of an enum in a layout.
-pub(crate) const ENUM_KIND: &str = "one of";
+const ENUM_KIND: &str = "one of";
 /// The kind of a part that no pass has reached.
-pub(crate) const UNKNOWN_KIND: &str = "unknown";
+const UNKNOWN_KIND: &str = "unknown";
 /// The kind of the surplus parts of a type with `#[serde(alias)]`, which has more names than parts.
-pub(crate) const ALIAS_KIND: &str = "alias";
+const ALIAS_KIND: &str = "alias";
 /// The parts that are left after this many failed passes remain unknown.
 const FAILED_PASSES_MAX: usize = 4096;
 /// The strings that a part is offered in turn. Types such as URLs and dates are encoded as strings.
@@ -46,7 +50,8 @@ const BYTE_STRINGS: [&[u8]; 3] = [&[], &[1; 16], &[1; 32]];
 ///     term: u64,
 ///     voted_for: Option<String>,
 /// }
-/// assert_eq!(labgob::layout::<Vote>(), "fields\n  term: u64\n  voted_for: option\n    text\n");
+/// let layout = labgob_layout::layout::<Vote>();
+/// assert_eq!(layout, "fields\n  term: u64\n  voted_for: option\n    text\n");
 /// ```
 ///
 /// # Panics
@@ -74,7 +79,7 @@ pub fn is_finding_layout() -> bool {
 }
 
 /// Like [`layout`], but lists a part that cannot be described as unknown.
-pub(crate) fn partial_layout<T: DeserializeOwned>() -> String {
+fn partial_layout<T: DeserializeOwned>() -> String {
     let (mut whole, mut failed_passes) = (LayoutNode::default(), 0);
     IS_PROBING.set(true);
     while !whole.is_fully_recorded() && failed_passes < FAILED_PASSES_MAX {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use labgob::layout;
+use labgob_layout::layout;
 use serde::Deserialize;
 
 #[derive(Deserialize)]

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, num::NonZeroU64};
 
-use labgob::{check_layout_change, has_unknown_parts, layout};
+use labgob_layout::{check_layout_change, has_unknown_parts, layout};
 use serde::{Deserialize, de::DeserializeOwned};
 
 #[derive(Deserialize)]
@@ -74,6 +74,14 @@ fn the_number_in_the_refusal_accepts_only_that_layout() {
     let number = rest.split(':').next().and_then(|it| it.parse().ok()).expect("a number");
     assert_eq!(check_layout_change::<Renamed>(Some(&recorded), &[number]), Ok(layout::<Renamed>()));
     assert!(check_layout_change::<Renamed>(Some(&layout::<Inserted>()), &[number]).is_err());
+}
+
+/// Users' programs list these numbers in `SAME_BYTES_AS`.
+#[test]
+fn the_number_of_a_layout_never_changes() {
+    let refusal = check_layout_change::<Renamed>(Some(&layout::<Original>()), &[]);
+    let refusal = refusal.expect_err("it has changed");
+    assert!(refusal.contains("They have layout 1715603977:"), "{refusal}");
 }
 
 /// A type that rejects every value that is tried.

@@ -40,6 +40,7 @@ const SUPPORT_CRATES: &[(&str, &[&str])] = &[
     ("labgob", &[]),
     ("labrpc", &[]),
     ("support/known-tokio", &[]),
+    ("support/labgob-layout", &[]),
     ("support/plain-text", &[]),
     ("support/raft-storage", &["2", "kvsrv1"]),
     ("tests/framework/clients", &["3", "kvsrv1"]),

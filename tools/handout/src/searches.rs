@@ -4,8 +4,9 @@ use crate::Files;
 
 /// The folders that a learner has no need to read. The tests and the provided libraries are not
 /// among them.
-const FRAMEWORK_FOLDERS: [&str; 6] = [
+const FRAMEWORK_FOLDERS: [&str; 7] = [
     "support/known-tokio",
+    "support/labgob-layout",
     "support/plain-text",
     "tests/framework",
     "tests/isolation",

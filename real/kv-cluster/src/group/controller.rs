@@ -7,6 +7,7 @@ use kvraft::{
     session::Request,
 };
 use labrpc::{End, Server, Service};
+use labrpc_tcp::local_end;
 use shardctrler::{Command, ShardCtrler};
 
 /// Wraps an endpoint of the controller for a clerk inside a server. A clerk panics if a reply
@@ -25,5 +26,5 @@ pub(crate) fn checked_controller(server: &End) -> End {
             })
         }
     });
-    End::local(Arc::new(Server::new().with(service)))
+    local_end(Arc::new(Server::new().with(service)))
 }

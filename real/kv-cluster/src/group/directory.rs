@@ -5,7 +5,8 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use labrpc::{End, tcp::Party};
+use labrpc::End;
+use labrpc_tcp::Party;
 use shardkv::MakeEnd;
 
 /// A cache of TCP endpoints, with one endpoint per address.

@@ -87,6 +87,7 @@ mod tests {
     use std::sync::Arc;
 
     use labrpc::{Server, Service};
+    use labrpc_tcp::local_end;
     use server_process::status::{ServerStatus, StatusServiceRequest, StatusServiceResponse};
 
     use super::*;
@@ -113,7 +114,7 @@ mod tests {
                         ..ServerStatus::default()
                     }))
                 });
-            let end = End::local(Arc::new(Server::new().with(owner.service()).with(status)));
+            let end = local_end(Arc::new(Server::new().with(owner.service()).with(status)));
             let directory = Directory::with(Arc::new(move |_| end.clone()));
             has_reached_owner(HandOver { shard: 0, num: 1 }, &config, &directory).await
         };

@@ -12,6 +12,7 @@ use kvraft::{
     session::Request,
 };
 use labrpc::{End, Server, Service};
+use labrpc_tcp::local_end;
 use shardctrler::{Command, Gid, ShardCtrler};
 use tarpc::context;
 use tokio::sync::watch;
@@ -57,7 +58,7 @@ impl Registration {
                 Ok(server.ask(context, request).await.unwrap_or(Reply::NotLeader))
             }
         });
-        End::local(Arc::new(Server::new().with(service)))
+        local_end(Arc::new(Server::new().with(service)))
     }
 
     /// Registers the group of `server`, once the server knows whether the group has data. A

@@ -14,7 +14,8 @@ use std::{
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use kvraft::clerk::ROUND_PAUSE;
-use labrpc::{End, Service, tcp::Party};
+use labrpc::{End, Service};
+use labrpc_tcp::{Party, routed_end};
 use server_process::registration::{
     ControllerView, MembershipService, MembershipServiceClient, RegistryServiceClient,
 };
@@ -67,7 +68,7 @@ impl Router {
         let router = self.clone();
         Directory::with(Arc::new(move |address| {
             let (router, address) = (router.clone(), Arc::<str>::from(address));
-            End::routed(move || router.clone().route(address.clone()))
+            routed_end(move || router.clone().route(address.clone()))
         }))
     }
 

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use kvraft::{kv, session::Request};
 use kvraft_durable::DurableRsm;
 use labrpc::{End, Server, Service};
+use labrpc_tcp::local_end;
 use shardkv::{HandOver, Refusal, ShardKvService};
 use tarpc::{context::Context, server::Serve};
 
@@ -26,7 +27,7 @@ impl Source {
         let service = Service::new("ShardKvService", move |ctx, request| {
             source.clone().serve().serve(ctx, request)
         });
-        End::local(Arc::new(Server::new().with(service)))
+        local_end(Arc::new(Server::new().with(service)))
     }
 }
 

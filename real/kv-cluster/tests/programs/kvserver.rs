@@ -11,7 +11,8 @@ use std::{
 
 use clap::Parser;
 use kv_cluster::{KvServer, KvStore};
-use labrpc::{Latency, Network, tcp::Party};
+use labrpc::{Latency, Network};
+use labrpc_tcp::Party;
 use raft::apply_channel;
 use raft_disk::Storage;
 use raft_durable::DurableRaft;

@@ -3,10 +3,8 @@
 
 use std::{fs, path::Path, process::Command};
 
-use labrpc::{
-    Server,
-    tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Party, Tls},
-};
+use labrpc::Server;
+use labrpc_tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Party, Tls};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType,
     ExtendedKeyUsagePurpose::{ClientAuth, ServerAuth},

@@ -11,6 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
+use labrpc::{Server, Service};
 use tarpc::client::RpcError;
 use tokio::{
     io::{AsyncWrite, duplex, join, split},
@@ -21,10 +22,7 @@ use tokio::{
 };
 
 use super::*;
-use crate::{
-    Server, Service,
-    tcp::{connection::Connection, listener::serve_requests},
-};
+use crate::{connection::Connection, listener::serve_requests};
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -7,7 +7,7 @@ mod helpers;
 mod large_requests;
 mod storage_kinds;
 
-use labgob::layout;
+use labgob_layout::layout;
 use raft::{
     append_entries::{AppendEntriesArgs, AppendEntriesReply},
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
@@ -59,7 +59,7 @@ impl RaftService for DurableRaft {
 }
 
 /// Pins the wire format of pieces. If it changes after a release, raise
-/// `labrpc::tcp::PROTOCOL`.
+/// `labrpc_tcp::PROTOCOL`.
 #[test]
 fn the_wire_format_of_pieces_is_unchanged() {
     let request = "\

@@ -10,6 +10,7 @@ use kv_cluster::{
 };
 use kvraft::{service::Reply, session::Request};
 use labrpc::{End, Server, Service};
+use labrpc_tcp::local_end;
 use raft::Persister;
 use shardctrler::{Command, Config, Refusal};
 use shardkv::{MakeEnd, Place};
@@ -21,7 +22,7 @@ use crate::{
 
 /// Returns an endpoint whose replies are treated like those that arrive over TCP.
 fn real_end(service: Service) -> End {
-    End::local(Arc::new(Server::new().with(service)))
+    local_end(Arc::new(Server::new().with(service)))
 }
 
 /// Returns an endpoint whose replies cannot be decoded.

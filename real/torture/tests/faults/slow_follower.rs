@@ -13,7 +13,8 @@ use std::{
 };
 
 use futures::future::join_all;
-use labrpc::{Server, Service, tcp::Party};
+use labrpc::{Server, Service};
+use labrpc_tcp::Party;
 use raft::{
     RaftEnd,
     append_entries::{AppendEntriesArgs, AppendEntriesReply},

@@ -19,8 +19,9 @@ use kvraft::{
     service::ServiceEnd,
     session::{Request, Sessions},
 };
-use labgob::layout;
-use labrpc::{ClientEnd, tcp::PROTOCOL};
+use labgob_layout::layout;
+use labrpc::ClientEnd;
+use labrpc_tcp::PROTOCOL;
 use raft::RaftEnd;
 use raft_disk::FORMAT;
 use serde::de::DeserializeOwned;

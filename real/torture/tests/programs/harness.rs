@@ -13,7 +13,7 @@ use std::{
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
-use labrpc::tcp::Party;
+use labrpc_tcp::Party;
 use serde_json::Value;
 use shardctrler::{Clerk, Config, Refusal};
 use tempfile::TempDir;

@@ -4,7 +4,8 @@
 use std::{collections::BTreeMap, fs, path::Path, process::Stdio};
 
 use kv_cluster::{AnyClerk, Command, KvClerk, ShardClerk, group::Directory, text};
-use labrpc::{End, tcp::Party};
+use labrpc::End;
+use labrpc_tcp::Party;
 use server_process::registration::RegistryServiceClient;
 
 use crate::harness::{

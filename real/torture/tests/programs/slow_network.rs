@@ -11,7 +11,8 @@ use std::{
 };
 
 use kv_cluster::{Command, KvClerk, ShardClerk, group::Directory, slot, stored_key};
-use labrpc::{End, tcp::Party};
+use labrpc::End;
+use labrpc_tcp::Party;
 use redis::Commands;
 
 use crate::harness::{

@@ -4,7 +4,8 @@
 use kv_cluster::{Command, Kv, KvClerk, KvServer, group::GroupMachine};
 use kvraft::{StateMachine, session::ExactlyOnce};
 use labgob::Tag;
-use labrpc::{End, Latency, Network};
+use labrpc::{Latency, Network};
+use labrpc_tcp::local_end;
 use raft::log::Entry;
 use raft_disk::Storage;
 use shardkv::ShardKv;
@@ -20,7 +21,7 @@ async fn the_tags_of_lab_3_are_unchanged() {
     let peers = vec![net.make_end("alone").client()];
     let server = KvServer::on_storage(peers, 0, persister.clone(), None);
     let put = Command::Put { key: "k".into(), value: "v".into() };
-    KvClerk::new(&[End::local(server.services().into())]).submit(put).await;
+    KvClerk::new(&[local_end(server.services().into())]).submit(put).await;
     let record = &persister.raft_state().records[0];
     let entry: Entry = Tag::new("raft::log::Entry").decode(record).expect("an entry");
     assert_eq!(leading_tag(&entry.command), KV_ENTRY_TAG);

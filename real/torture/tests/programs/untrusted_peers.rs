@@ -8,7 +8,7 @@ use std::{
     process::Command,
 };
 
-use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, PROTOCOL};
+use labrpc_tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, PROTOCOL};
 use tokio_rustls::rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},

@@ -248,10 +248,7 @@ impl MutantDefinition {
     /// Returns the crate whose unit tests apply, if the mutant names no lab tests.
     pub(super) fn unit_test_crate(&self) -> Option<&Path> {
         let file = &self.edits.first().filter(|_| self.tests.is_empty())?.file;
-        let is_source_dir = |folder: &&Path| {
-            ["src", "server", "tcp", "wire"].iter().any(|name| folder.ends_with(name))
-        };
-        file.ancestors().find(is_source_dir)?.parent()
+        file.ancestors().find(|folder| folder.ends_with("src"))?.parent()
     }
 
     /// Returns the programs that must be built for the mutant's tests.

@@ -30,10 +30,10 @@ fn the_services_provide_the_crates_of_their_blank_handouts() {
 /// `cargo package` works for every library, so its manifest is complete for outside users.
 #[test]
 fn every_library_can_be_packed() {
-    let labs = "labgob plain-text known-tokio labrpc raft-storage raft kvraft shardctrler shardkv \
-                mapreduce linearizability";
-    let real = "large-data raft-disk raft-durable kvraft-durable server-process redis-front-end kv-cluster \
-                mapreduce-jobs";
+    let labs = "labgob-layout labgob plain-text known-tokio labrpc raft-storage raft kvraft \
+                shardctrler shardkv mapreduce linearizability";
+    let real = "labrpc-tcp large-data raft-disk raft-durable kvraft-durable server-process \
+                redis-front-end kv-cluster mapreduce-jobs";
     let folder = tempfile::tempdir().expect("a folder");
     for (root, libraries) in [(".", labs), ("real", real)] {
         let mut cargo = Command::new(env!("CARGO"));

@@ -345,6 +345,7 @@ const FRAMEWORK_CRATES: &[&str] = &[
     "labgob",
     "labrpc",
     "support/known-tokio",
+    "support/labgob-layout",
     "support/plain-text",
     "support/raft-storage",
     "tests/framework/clients",

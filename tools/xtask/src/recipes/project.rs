@@ -19,7 +19,6 @@ use super::{
     all_suite_and_extra_programs,
     lab::{needs_my_tests_suite, test_options, test_patterns},
     playable_suite_and_extra_programs,
-    real_servers::LIBRARY_FEATURES_FLAG,
     teaching::{SLOW_STAFF_TESTS, slow_test_command},
 };
 use crate::{
@@ -229,16 +228,16 @@ pub(crate) fn lint_alternative_solutions(request: &MakeInvocation) -> Result {
         .replace_process()
 }
 
-/// Returns the labs' workspace and, except in a handout, that of the real programs. Each comes with
-/// the cargo flags that select all its code.
-fn workspaces(request: &MakeInvocation) -> Result<Vec<(BuildConfiguration, Vec<&'static str>)>> {
-    let (labs, flags) =
-        (BuildConfiguration::without_replacements(request)?, ["--workspace", "--quiet"]);
-    if !Path::new(REAL_PROGRAMS_FOLDER).is_dir() {
-        return Ok(vec![(labs, flags.into())]);
+/// The cargo flags that select all the code of a workspace.
+const WHOLE_WORKSPACE: [&str; 2] = ["--workspace", "--quiet"];
+
+/// Returns the labs' workspace and, except in a handout, that of the real programs.
+fn workspaces(request: &MakeInvocation) -> Result<Vec<BuildConfiguration>> {
+    let mut workspaces = vec![BuildConfiguration::without_replacements(request)?];
+    if Path::new(REAL_PROGRAMS_FOLDER).is_dir() {
+        workspaces.push(BuildConfiguration::of_real_programs(request)?);
     }
-    let real = BuildConfiguration::of_real_programs(request)?;
-    Ok(vec![(labs, [&flags[..], &[LIBRARY_FEATURES_FLAG]].concat()), (real, flags.into())])
+    Ok(workspaces)
 }
 
 /// Implements `make verify`: checks formatting, lints and documentation.
@@ -246,31 +245,36 @@ pub(crate) fn verify(request: &MakeInvocation) -> Result {
     const DENY_WARNINGS: [&str; 3] = ["--", "-D", "warnings"];
     let workspaces = workspaces(request)?;
     print_to_stderr("Checking the formatting");
-    for (build, _) in &workspaces {
+    for build in &workspaces {
         build.cargo_command("fmt").args(["--all", "--check"]).run()?;
     }
     print_to_stderr("Checking the lints");
-    for (build, flags) in &workspaces {
-        build.cargo_command("clippy").args(flags).arg("--all-targets").args(DENY_WARNINGS).run()?;
+    for build in &workspaces {
+        build
+            .cargo_command("clippy")
+            .args(WHOLE_WORKSPACE)
+            .arg("--all-targets")
+            .args(DENY_WARNINGS)
+            .run()?;
     }
     // `--all-targets` leaves out the tests that `cargo test` does not run by default.
     if Path::new(STAFF_TOOLS_FOLDER).is_dir() {
-        let (labs, flags) = &workspaces[0];
+        let labs = &workspaces[0];
         let tests = SLOW_STAFF_TESTS.map(|name| format_option("test", name));
-        labs.cargo_command("clippy").args(flags).args(tests).args(DENY_WARNINGS).run()?;
+        labs.cargo_command("clippy").args(WHOLE_WORKSPACE).args(tests).args(DENY_WARNINGS).run()?;
     }
     print_to_stderr("Checking the documentation");
-    workspaces.iter().try_for_each(|(build, flags)| {
+    workspaces.iter().try_for_each(|build| {
         let mut cargo = build.cargo_command("doc");
-        cargo.args(flags).arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings").run()
+        cargo.args(WHOLE_WORKSPACE).arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings").run()
     })
 }
 
 /// Implements `make fix`: applies the fixes of clippy and rustfmt.
 pub(crate) fn fix(request: &MakeInvocation) -> Result {
-    workspaces(request)?.iter().try_for_each(|(build, flags)| {
+    workspaces(request)?.iter().try_for_each(|build| {
         let fixes = ["--all-targets", "--fix", "--allow-dirty", "--allow-staged"];
-        build.cargo_command("clippy").args(flags).args(fixes).run()?;
+        build.cargo_command("clippy").args(WHOLE_WORKSPACE).args(fixes).run()?;
         build.cargo_command("fmt").arg("--all").run()
     })
 }

@@ -8,9 +8,6 @@ use crate::{
     request::{MakeInvocation, format_option},
 };
 
-/// The cargo flag that enables TCP in the libraries of the labs' workspace.
-pub(super) const LIBRARY_FEATURES_FLAG: &str = "--features=labrpc/tcp";
-
 /// The setting that leaves out the scenarios, whose timing assumes that a save takes no time.
 const WITHOUT_SCENARIOS: &str = "TEST=Test.*";
 
@@ -70,26 +67,20 @@ pub(crate) fn benchmark_against_etcd(request: &MakeInvocation) -> Result {
 /// Implements `make test-cluster`: tests the real servers, their transport and their storage.
 /// Without `TEST`, it ends with one run of the labs' tests on simulated disks.
 pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
-    let labs = BuildConfiguration::without_replacements(request)?;
-    let real = BuildConfiguration::of_real_programs(request)?;
-    let libraries = ["--package=labrpc", LIBRARY_FEATURES_FLAG, "--lib", "--test=tcp"];
+    let build = BuildConfiguration::of_real_programs(request)?;
     let tests = |option: &str| {
-        [(&labs, &libraries[..]), (&real, &["--workspace"])].map(|(build, flags)| {
-            let mut cargo = build.cargo_command("test");
-            cargo.args(flags).args(["--no-fail-fast", "--", option]).args(request.get("TEST"));
-            cargo
-        })
+        let mut cargo = build.cargo_command("test");
+        cargo.args(["--workspace", "--no-fail-fast", "--", option]).args(request.get("TEST"));
+        cargo
     };
     if let Some(test) = request.get("TEST") {
-        let lists = tests("--list").map(|mut cargo| cargo.build_output());
-        let names = lists.into_iter().collect::<Result<Vec<_>>>()?.concat();
+        let names = tests("--list").build_output()?;
         if !String::from_utf8_lossy(&names).contains(": test") {
             let message = format!("no test has {} in its name", test.display());
             return Err(Failure::new(exit::NOTHING_MATCHED, message));
         }
     }
-    let [of_libraries, of_real] = tests("--quiet").map(|mut cargo| cargo.run());
-    let result = of_libraries.and(of_real);
+    let result = tests("--quiet").run();
     if request.get("TEST").is_some() {
         return result;
     }

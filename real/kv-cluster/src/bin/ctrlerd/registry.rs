@@ -231,7 +231,7 @@ impl StateMachine for ControllerWithGroupIds {
 
 #[cfg(test)]
 mod tests {
-    use labgob::layout;
+    use labgob_layout::layout;
 
     use super::*;
 

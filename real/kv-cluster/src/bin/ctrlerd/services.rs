@@ -8,7 +8,8 @@ use kvraft::{
     session::Request,
 };
 use kvraft_durable::DurableServer;
-use labrpc::{End, Service};
+use labrpc::Service;
+use labrpc_tcp::local_end;
 use server_process::registration::{Application, ControllerView, RegistryService};
 use shardctrler::Gid;
 use tarpc::{context::Context, server::Serve};
@@ -27,7 +28,7 @@ pub(crate) fn all(server: &DurableServer<ControllerWithGroupIds>) -> labrpc::Ser
 
 /// Returns the lab's service for clerks, except that a Join is logged as [`Command::JoinNew`].
 fn clerk_service(server: &DurableServer<ControllerWithGroupIds>) -> Service {
-    let lab: ServiceEnd<ControllerWithGroupIds> = End::local(Arc::new(server.services())).client();
+    let lab: ServiceEnd<ControllerWithGroupIds> = local_end(Arc::new(server.services())).client();
     Service::new("Rsm", move |context, mut request: Request<Command>| {
         if let Command::Join { servers } = request.command {
             request.command = Command::JoinNew { servers };

@@ -12,7 +12,7 @@ use std::{
 use anyhow::Context;
 use clap::Args;
 use console::Style;
-use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Party};
+use labrpc_tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Party};
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,

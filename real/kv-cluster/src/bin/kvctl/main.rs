@@ -19,10 +19,8 @@ use std::{io::ErrorKind, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{ArgMatches, Args, FromArgMatches, Parser, Subcommand, parser::ValueSource};
 use kv_cluster::group::Router;
-use labrpc::{
-    End, idle_timeout,
-    tcp::{Party, Tls},
-};
+use labrpc::End;
+use labrpc_tcp::{Party, Tls, idle_timeout};
 use serde::Serialize;
 use server_process::{CLUSTER, Usage, one_group::OneGroup};
 

@@ -3,7 +3,7 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use labrpc::tcp::Party;
+use labrpc_tcp::Party;
 use server_process::Usage;
 use shardctrler::Gid;
 use tokio::time::Instant;

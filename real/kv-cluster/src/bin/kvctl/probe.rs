@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::future::join_all;
-use labrpc::tcp::Party;
+use labrpc_tcp::Party;
 
 /// The time limit for a probe.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(2);
