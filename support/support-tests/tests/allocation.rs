@@ -1,5 +1,5 @@
 //! Checks that decoding allocates memory in proportion to the input, even if the input claims huge
-//! lengths. A counting allocator measures this, which requires `unsafe`.
+//! lengths. A counting allocator measures this, which requires `unsafe` and its own process.
 
 // An allocator cannot be written without `unsafe`; this allocator only counts bytes and forwards
 // each call.

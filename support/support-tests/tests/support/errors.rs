@@ -61,15 +61,15 @@ fn truncated_input_is_reported_with_the_number_of_missing_bytes() {
     let bytes = encoded_vote();
     assert_eq!(
         decode_error_message::<Vote>(&bytes[..6]),
-        "decoding errors::Vote at byte 4: input ends, 1 more byte(s) needed"
+        "decoding support::errors::Vote at byte 4: input ends, 1 more byte(s) needed"
     );
     assert_eq!(
         decode_error_message::<Vote>(&bytes[..bytes.len() - 1]),
-        "decoding errors::Vote at byte 14: input ends, 1 more byte(s) needed"
+        "decoding support::errors::Vote at byte 14: input ends, 1 more byte(s) needed"
     );
     assert_eq!(
         decode_error_message::<Vote>(&bytes[..3]),
-        "decoding errors::Vote at byte 0: input ends, 1 more byte(s) needed"
+        "decoding support::errors::Vote at byte 0: input ends, 1 more byte(s) needed"
     );
     assert_eq!(
         decode_error_message::<()>(&[]),
@@ -95,7 +95,7 @@ fn trailing_bytes_are_an_error() {
     bytes.extend([0, 0]);
     assert_eq!(
         decode_error_message::<Vote>(&bytes),
-        "2 byte(s) left over at byte 15, after decoding errors::Vote"
+        "2 byte(s) left over at byte 15, after decoding support::errors::Vote"
     );
 
     let bytes = Encoder::new().put(&1_u8).unwrap().put(&2_u8).unwrap().finish();
@@ -172,7 +172,7 @@ fn decoding_as_another_type_fails() {
     assert_eq!(
         error.to_string(),
         format!(
-            "the bytes hold a type other than errors::Lease: tag {found:#010x} at byte 0, expected {expected:#010x}; \
+            "the bytes hold a type other than support::errors::Lease: tag {found:#010x} at byte 0, expected {expected:#010x}; \
              type arguments count, even references, so `Op<&T>` is not `Op<T>`"
         )
     );
@@ -212,7 +212,7 @@ fn invalid_bytes_are_reported_with_their_position() {
     );
     assert_eq!(
         decode_error_message::<Role>(&with_tag_of(&Role::Leader, &[2])),
-        "decoding errors::Role at byte 4: invalid value: integer `2`, expected variant index 0 <= i < 2; \
+        "decoding support::errors::Role at byte 4: invalid value: integer `2`, expected variant index 0 <= i < 2; \
          one cause is `#[serde(skip)]` on an earlier variant"
     );
     assert_eq!(
@@ -242,7 +242,7 @@ fn nesting_is_bounded() {
     assert!(decode::<Chain>(&chain(DEPTH_MAX)).is_ok());
     assert_eq!(
         decode_error_message::<Chain>(&chain(DEPTH_MAX + 1)),
-        "decoding errors::Chain at byte 133: nested deeper than 128 levels"
+        "decoding support::errors::Chain at byte 133: nested deeper than 128 levels"
     );
     // Sibling elements do not count towards the depth.
     let wide: Vec<_> = (0..10 * DEPTH_MAX).map(|_| Some(Role::Leader)).collect();
@@ -262,7 +262,7 @@ fn decoding_fails_if_a_type_needs_a_self_describing_format() {
     let bytes = encode(&Untagged::Number(1)).unwrap();
     assert_eq!(
         decode_error_message::<Untagged>(&bytes),
-        "decoding errors::decoding_fails_if_a_type_needs_a_self_describing_format::Untagged at byte 4: \
+        "decoding support::errors::decoding_fails_if_a_type_needs_a_self_describing_format::Untagged at byte 4: \
          the type needs a self-describing format, which labgob does not provide; serde's \
          `tag`, `untagged` and `flatten` attributes are common causes"
     );
@@ -282,14 +282,14 @@ fn values_over_the_size_limit_are_refused() {
     // The tag and the length prefix take nine bytes.
     assert_eq!(encoded_len(&Blob(ENCODED_BYTES_MAX - 9)), Ok(ENCODED_BYTES_MAX));
     let too_large =
-        EncodeError::TooLarge { type_name: "errors::Blob", bytes_max: ENCODED_BYTES_MAX };
+        EncodeError::TooLarge { type_name: "support::errors::Blob", bytes_max: ENCODED_BYTES_MAX };
     assert_eq!(encoded_len(&Blob(ENCODED_BYTES_MAX - 8)), Err(too_large.clone()));
 
     let mut out = b"before".to_vec();
     let error = encode_into(&Blob(ENCODED_BYTES_MAX - 8), &mut out).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "encoding errors::Blob: the value exceeds the limit of 1073741824 bytes"
+        "encoding support::errors::Blob: the value exceeds the limit of 1073741824 bytes"
     );
     assert_eq!(out, b"before", "a failed encoding must leave the buffer unchanged");
 
@@ -323,10 +323,10 @@ fn serialization_errors_are_reported() {
     }
     assert_eq!(
         encode(&SequenceOfUnknownLength).unwrap_err().to_string(),
-        "encoding errors::serialization_errors_are_reported::SequenceOfUnknownLength: the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
+        "encoding support::errors::serialization_errors_are_reported::SequenceOfUnknownLength: the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
     );
     assert_eq!(
         encode(&FailsToSerialize).unwrap_err().to_string(),
-        "encoding errors::serialization_errors_are_reported::FailsToSerialize: not today"
+        "encoding support::errors::serialization_errors_are_reported::FailsToSerialize: not today"
     );
 }

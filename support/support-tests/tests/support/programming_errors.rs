@@ -3,6 +3,7 @@
 use std::{
     panic::{self, PanicHookInfo},
     sync::{Arc, Mutex},
+    thread,
 };
 
 use labrpc::{ClientEnd, Latency, Network, Server, Service};
@@ -64,9 +65,11 @@ fn panic_message(mistake: impl FnOnce()) -> String {
 async fn the_panic_for_an_unknown_service_lists_the_known_services() {
     let heard = Arc::new(Mutex::new(Vec::new()));
     let (hook, usual) = (heard.clone(), panic::take_hook());
+    // The other tests share the hook, but run on other threads.
+    let this_test = thread::current().id();
     let note = move |info: &PanicHookInfo<'_>| {
         let message = info.payload_as_str().unwrap_or_default().to_owned();
-        if message.contains("service") {
+        if thread::current().id() == this_test && message.contains("service") {
             hook.lock().expect("nobody panics under this lock").push(message);
         } else {
             usual(info);

@@ -1,7 +1,7 @@
 //! Checks that values survive a round trip, alone or in a stream, and that decoding consumes
 //! exactly their bytes. Tries 256 random values of each example type.
 
-#[path = "../../../labgob/tests/zoo/mod.rs"]
+#[path = "../../../../labgob/tests/zoo/mod.rs"]
 mod zoo;
 
 use std::fmt::Debug;
