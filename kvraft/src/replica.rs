@@ -72,9 +72,11 @@ impl<S: StateMachine> Replica<S> {
     }
 
     // lab: 3B
-    /// Returns a snapshot if Raft's state is approaching `bytes_max` and a snapshot would free
-    /// enough of it (§7). A snapshot frees `applied_bytes`, which then starts again at 0. It is
-    /// worth taking if that is at least a quarter of `bytes_max`.
+    /// Returns a snapshot if the size of Raft's state approaches `bytes_max` (§7). Any threshold
+    /// from half of that limit to the limit itself will do.
+    ///
+    /// A snapshot frees `applied_bytes`, which then starts again at 0. Skips a snapshot that would
+    /// free less than a quarter of the limit.
     fn snapshot_if_due(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
         if !self.snapshot_is_due(bytes_max) {
             return None;

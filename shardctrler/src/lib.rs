@@ -41,16 +41,12 @@
 //! # Rebalancing
 //!
 //! Moving a shard delays its clients, so the assignment should be even and should move as few
-//! shards as possible. Meeting both goals is easier than it sounds. With *m* groups, each group
-//! gets a quota of ⌊10/m⌋ shards, and 10 mod *m* of the groups get one more. The larger quotas go
-//! to the groups that currently own the most shards, because they would otherwise have to give one
-//! more away. Once the quotas are fixed, a shard moves only if its owner has left or is over its
-//! quota.
+//! shards as possible. [`rebalance()`] meets both goals.
 //!
 //! Each server computes the assignment itself, so the result must be the *same* on every server.
-//! Groups are therefore kept in sorted maps, ties are broken by gid, and free shards are handed out
-//! in numerical order. With a hash map in any of these steps, each server would compute a different
-//! assignment. All of them would be even, so a test that asks only one server would not notice.
+//! Groups are therefore kept in sorted maps, and ties are broken by gid. With a hash map, each
+//! server would compute a different assignment. All of them would be even, so a test that asks only
+//! one server would not notice.
 //!
 //! # Why a Query goes through the log
 //!

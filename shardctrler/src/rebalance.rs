@@ -1,7 +1,6 @@
 //! Assigns shards to groups as evenly as possible, while moving as few shards as possible.
 //!
 //! This code is part of the replicated state machine, so every server must compute the same result.
-//! It depends only on its arguments, and processes groups and shards in numerical order.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -11,11 +10,10 @@ use crate::config::{Gid, N_SHARDS, NO_GROUP};
 /// Assigns the shards to `groups` so that the shard counts of any two groups differ by at most one,
 /// and as few shards as possible move. If there are no groups, no shard has an owner.
 ///
-/// # Algorithm
-/// With *m* groups, each gets a quota of ⌊10/m⌋ shards, and 10 mod *m* of them get one more. The
-/// larger quotas go to the groups that currently own the most shards, because they would otherwise
-/// have to give one more away. A shard then moves only if its owner has left or is over its quota.
+/// The shards may be spread unevenly before, and some may belong to no group or to one that has
+/// left. The result must depend only on the arguments.
 pub fn rebalance(shards: &mut [Gid; N_SHARDS], groups: &[Gid]) {
+    // Once the quotas are fixed, a shard moves only if its owner has left or is over its quota.
     let mut missing = quotas(shards, groups);
     let mut homeless = Vec::new();
     for (shard, gid) in shards.iter().enumerate() {
@@ -32,7 +30,9 @@ pub fn rebalance(shards: &mut [Gid; N_SHARDS], groups: &[Gid]) {
 }
 
 // lab: 4A, helper
-/// Returns the number of shards that each group should own.
+/// Returns the number of shards that each group should own. With *m* groups, each gets ⌊10/m⌋
+/// shards, and 10 mod *m* of them get one more. The larger quotas go to the groups that currently
+/// own the most shards, because they would otherwise have to give one more away.
 fn quotas(shards: &[Gid; N_SHARDS], groups: &[Gid]) -> BTreeMap<Gid, usize> {
     let mut largest_first: Vec<Gid> = groups.to_vec();
     let count = |gid: Gid| shards.iter().filter(|&&owner| owner == gid).count();

@@ -18,8 +18,8 @@ impl Shared {
     /// Runs all incoming transfers while this server is the leader and `has_caught_up`. Each
     /// transfer has its own task, so that a dead group delays only its own shards.
     ///
-    /// A transfer pulls the data and submits `Install`. From the seventh milestone on, it then asks
-    /// the source to delete its copy, and submits `Settle`. Each step is retried until it succeeds.
+    /// A transfer pulls the data and submits `Install`. It then asks the source to delete its copy,
+    /// and submits `Settle`. Each step is retried until it succeeds.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();

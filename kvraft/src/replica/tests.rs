@@ -24,8 +24,8 @@ fn snapshot_at(raft_state_bytes: usize, applied_bytes: usize) -> Option<Vec<u8>>
 }
 
 // milestone: 3B the-log-stays-short: snapshot_if_due
-/// A snapshot of the state machine is due when Raft's state has reached the limit, and not while it
-/// is far below.
+/// A snapshot of the state machine is due when Raft's state approaches the limit, and at the latest
+/// when it has reached it.
 #[test]
 fn a_snapshot_is_due_at_the_limit() {
     for (bytes, expected) in [(1010, Some("old")), (5000, Some("old")), (100, None)] {

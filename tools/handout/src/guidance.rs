@@ -15,7 +15,8 @@ const MILESTONES_FOLDER: &str = "tools/milestones/src";
 /// The table of the guided handouts' functions, whose names show our design, and its replacement.
 const GUIDES_FILE: &str = "tools/milestones/src/guides.rs";
 const NO_GUIDES: &str = "//! A workspace without guidance has no guided lab.\n\n\
-                         pub(crate) const GUIDES: &[crate::Guide] = &[];\n";
+                         pub(crate) const GUIDES: &[crate::Guide] = &[];\n\
+                         pub(crate) const TASK_ADDITIONS: &[(&str, &str, &str)] = &[];\n";
 const HINTS_FOLDER: &str = "hints/labs";
 const SCENARIOS_FILE: &str = "scenario/questions.rs";
 const DIAGNOSIS_FOLDER: &str = "tests/framework/diagnosis";

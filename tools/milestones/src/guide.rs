@@ -2,7 +2,11 @@
 
 use course::Step;
 
-use crate::{Milestone, guides::GUIDES, milestones_of};
+use crate::{
+    Milestone,
+    guides::{GUIDES, TASK_ADDITIONS},
+    milestones_of,
+};
 
 /// The functions that one milestone needs in a guided handout.
 #[derive(Debug, PartialEq, Eq)]
@@ -58,6 +62,11 @@ impl Guide {
         numbered.filter_map(move |(number, milestone)| Some((number, Guide::of(step, milestone)?)))
     }
 
+    /// Returns the sentence that a guided handout adds to the milestone's task, if there is one.
+    pub fn task_addition(&self) -> Option<&'static str> {
+        TASK_ADDITIONS.iter().find(|it| (it.0, it.1) == (self.step, self.section)).map(|it| it.2)
+    }
+
     /// Returns the functions to revise in a handout in which the learner writes `own_steps`. The
     /// functions of other steps are complete there.
     pub fn revises_in(&self, own_steps: &[&'static Step]) -> Vec<Function> {
@@ -75,4 +84,15 @@ pub fn list_by_file(functions: &[Function], quote: &str) -> String {
     };
     let files = functions.chunk_by(|one, other| one.file == other.file);
     files.map(describe).collect::<Vec<_>>().join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_addition_belongs_to_a_guide() {
+        let additions: Vec<_> = GUIDES.iter().filter_map(Guide::task_addition).collect();
+        assert_eq!(additions, TASK_ADDITIONS.iter().map(|it| it.2).collect::<Vec<_>>());
+    }
 }

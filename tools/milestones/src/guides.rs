@@ -9,6 +9,35 @@ const fn function(file: &'static str, name: &'static str) -> Function {
     Function { file, name, placeholder: None }
 }
 
+/// The sentences that a guided handout adds to a task, by step and section. They ask for work that
+/// only our design needs, or say which part of a function's documentation can wait.
+pub(crate) const TASK_ADDITIONS: &[(&str, &str, &str)] = &[
+    ("2A", "win-an-election", "A leader's next deadline is that of its next request."),
+    ("2A", "replace-a-lost-leader", "A leader that steps down resets its election timer."),
+    ("2C", "the-official-tests", "Limit the number of entries in a request."),
+    ("3A", "a-put-reaches-the-log", "When it is committed, apply it and answer its caller."),
+    ("3A", "clients-survive-a-change-of-leader", "A new leader's no-op must change nothing."),
+    (
+        "3A",
+        "the-service-is-fast-and-survives-restarts",
+        "Let the clerk begin with the server that answered last, and handle missing keys.",
+    ),
+    (
+        "3B",
+        "snapshots-survive-every-fault",
+        "Skip a snapshot that would free less than a quarter of the limit.",
+    ),
+    ("4A", "the-first-group-joins", "Assume for now that every request is valid."),
+    (
+        "4A",
+        "every-server-gives-the-same-answers",
+        "Reject each invalid Join, Leave and Move with its `Refusal`, and change nothing.",
+    ),
+    ("4B", "a-group-serves-only-its-own-shards", "A gained shard can start empty for now."),
+    ("4B", "a-shard-moves-with-its-data", "`Delete` and `Settle` can wait."),
+    ("4B", "changes-can-follow-each-other-quickly", "Park a shard that has no owner."),
+];
+
 pub(crate) const GUIDES: &[Guide] = &[
     Guide {
         step: "1",
@@ -271,6 +300,7 @@ if let Role::Leader(leader) = &mut self.role {
             "Change",
             "Persister::save",
             "Persister::raft_state",
+            "Core::unsaved",
         ],
     },
     Guide {
@@ -283,7 +313,7 @@ if let Role::Leader(leader) = &mut self.role {
             function("rules.rs", "start"),
             function("append_entries.rs", "append_missing_entries"),
         ],
-        given: &["encode_entries", "ENTRY_TAG"],
+        given: &["encode_entries", "ENTRY_TAG", "Core::log_changed_from"],
     },
     Guide {
         step: "2C",

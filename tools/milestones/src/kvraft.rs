@@ -141,7 +141,7 @@ pub(crate) const SERVICE: &[Milestone] = &[
 pub(crate) const SNAPSHOTS: &[Milestone] = &[
     Milestone {
         title: "The log stays short",
-        task: "When the saved Raft state reaches `maxraftstate`, let each server give Raft a \
+        task: "When the saved Raft state approaches `maxraftstate`, let each server give Raft a \
                snapshot of its state. The snapshot must reflect every command up to its index, and \
                must not grow with the number of requests.",
         section: "the-log-stays-short",

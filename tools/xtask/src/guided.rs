@@ -45,8 +45,11 @@ pub fn describe_functions(root: &Path, step: &Step, milestone: &Milestone) -> Ve
 /// Returns the screen of the task with this index in `step`, without anything that a test has shown.
 pub fn task_screen(root: &Path, step: &Step, index: usize) -> Screen {
     let milestone = &milestones_of(step)[index];
-    let mut statement = vec![Label::Task.row(milestone.task)];
-    statement.extend(describe_functions(root, step, milestone));
+    let functions = describe_functions(root, step, milestone);
+    let guide = Guide::of(step, milestone).filter(|_| !functions.is_empty());
+    let task: Vec<_> =
+        iter::once(milestone.task).chain(guide.and_then(Guide::task_addition)).collect();
+    let statement = iter::once(Label::Task.row(task.join(" "))).chain(functions).collect();
     Screen {
         kind: Kind::Task,
         title: format!("{}.{} {}", step.name, index + 1, milestone.title),

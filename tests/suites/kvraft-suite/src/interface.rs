@@ -12,8 +12,8 @@ use raft::{Persister, Raft, RaftEnd, ServerId};
 /// A server: the course's `KVServer`. Clones are handles to the same one.
 pub trait Server: Clone + Send + Sync + 'static {
     /// `StartKVServer`: starts a server from the state in `persister`, and returns immediately. The
-    /// server must take a snapshot when the Raft state exceeds `maxraftstate` bytes. `None` is the
-    /// course's -1, and means that it never takes one.
+    /// server must take a snapshot when the Raft state approaches `maxraftstate` bytes. `None` is
+    /// the course's -1, and means that it never takes one.
     fn start(
         peers: Vec<RaftEnd>,
         me: ServerId,

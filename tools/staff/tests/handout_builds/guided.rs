@@ -34,7 +34,9 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
             format!("\n{}.{number} {}\ntask: ", step.name, milestones_of(step)[number - 1].title),
         );
         let functions = format!("write:  {}", list_by_file(&guide.writes[..1], ""));
+        let words = screen.split_whitespace().collect::<Vec<_>>().join(" ");
         if ![part, state, functions].iter().all(|text| screen.contains(text))
+            || !words.contains(guide.task_addition().unwrap_or_default())
             || screen.contains("\nnote: ")
         {
             let errors = output_to_string(&output.stderr);

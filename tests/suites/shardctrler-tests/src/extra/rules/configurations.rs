@@ -19,7 +19,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "4A" Extra "TestQueryAtOldLeader4A" query_at_old_leader_4a "Test: a replaced leader answers no Query (4A)";
     "4A" Extra "TestBalance4A" balance_4a "Test: Join and Leave spread the shards evenly (4A)";
     "4A" Extra "TestSameAssignment4A" same_assignment_4a "Test: a new leader has computed the same configurations (4A)";
-    "4A" Extra "TestLargerShares4A" larger_shares_4a "Test: the groups that own the most keep the larger shares (4A)";
+    "4A" Extra "TestLargerShares4A" larger_shares_4a "Test: each Join and Leave moves as few shards as possible (4A)";
     "4A" Extra "TestMoveOneShard4A" move_one_shard_4a "Test: a Move changes one shard (4A)";
     "4A" Extra "TestUnevenStart4A" uneven_start_4a "Test: Join and Leave even out earlier Moves (4A)";
     "4A" Extra "TestLostReply4A" lost_reply_4a "Test: a change whose reply is lost is made once (4A)";
@@ -27,7 +27,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "4A" Extra "TestChangeAtOldLeader4A" change_at_old_leader_4a "Test: a Join that a replaced leader has accepted is not lost (4A)";
     "4A" Extra "TestSlowServers4A" slow_servers_4a "Test: each message of a clerk takes ten seconds (4A)";
     "4A" Alias "TestStaleLeaderStrict4A" query_at_old_leader_4a "Test: a replaced leader answers no Query (4A)";
-    "4A" Alias "TestMinimalMovementStrict4A" larger_shares_4a "Test: the groups that own the most keep the larger shares (4A)";
+    "4A" Alias "TestMinimalMovementStrict4A" larger_shares_4a "Test: each Join and Leave moves as few shards as possible (4A)";
 };
 
 /// The IDs of the servers.
@@ -261,7 +261,9 @@ async fn same_assignment_4a(sim: Sim) {
 /// Goal: a Join or Leave moves as few shards as a balanced assignment allows.
 /// Method: twelve groups join and leave. The new group has sometimes the lowest gid, and sometimes
 /// the highest.
-/// Error: the larger shares go to the groups with the lowest or highest gids.
+/// Error: the larger shares go to the groups with the lowest or highest gids. Give them to the
+/// groups that own the most, which would otherwise have to give one more shard away. Then move only
+/// the shards that have no owner or exceed their owner's share.
 async fn larger_shares_4a(sim: Sim) {
     let mut stage = Stage::start(&sim);
     for change in join_and_leave(&[6, 7, 5, 8, 4, 9, 3, 10, 2, 11, 1, 12]) {
