@@ -1,7 +1,8 @@
-//! The interface through which another crate runs this Raft on a disk, where saves take time and
-//! large requests are sent in pieces. The lab provides this file.
+//! The steps of the driver that depend on the storage. The lab's backend is `InMemory`, in
+//! `node.rs`. The rest of this file lets another crate run this Raft on a disk, where saves take
+//! time and large requests are sent in pieces. The lab provides this file.
 
-use std::{fmt::Debug, sync::Arc};
+use std::fmt::Debug;
 
 use crate::{
     ApplySender, Index, Persister, Raft, RaftEnd, ServerId, Term, Time,
@@ -10,21 +11,27 @@ use crate::{
     state::{Core, Role},
 };
 
-/// The steps that differ on a disk. They are called with the server's lock held.
+/// The steps that depend on the storage. They are called with the server's lock held.
 pub trait Backend: Debug + Send + Sync {
-    /// Sends a request in the background, and reports its reply or its failure to `raft`. The core
-    /// does not repeat a [transfer](crate::ready::Request::is_transfer) before that.
-    fn send(self: Arc<Self>, raft: Raft, message: Message);
-
     /// Called after a change has been passed to the persister. On a disk, a leader must call
     /// [`Core::saved`] once the change is durable.
-    fn after_save(self: Arc<Self>, raft: Raft, core: &Core);
+    fn after_save(&self, raft: Raft, core: &Core);
+
+    /// Sends a request in the background, and reports its reply or its failure to `raft`. The core
+    /// does not repeat a [transfer](crate::ready::Request::is_transfer) before that.
+    fn send(&self, raft: Raft, message: Message);
 
     /// Returns whether the server may start an election.
     fn may_campaign(&self) -> bool;
+}
 
-    /// Returns whether the leader's storage has room for `command`.
-    fn has_room(&self, core: &Core, command: &[u8]) -> bool;
+/// What the core must know about a backend on a disk.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct BackendOptions {
+    /// Whether the backend reports the end of each save with [`Core::saved`].
+    pub(crate) saves_later: bool,
+    /// Whether it sends large requests apart from the heartbeats.
+    pub(crate) sends_pieces: bool,
 }
 
 impl Raft {
@@ -35,11 +42,11 @@ impl Raft {
         me: ServerId,
         persister: Persister,
         apply: ApplySender,
-        backend: Arc<dyn Backend>,
+        backend: Box<dyn Backend>,
     ) -> Raft {
         let core = restore_core(&peers, me, &persister).sent_in_pieces();
         let core = if persister.is_on_disk() { core.saved_later() } else { core };
-        Raft::spawn(core, peers, persister, apply, Some(backend))
+        Raft::spawn(core, peers, persister, apply, backend)
     }
 
     /// Passes one input to the core, and then performs the I/O that the core asks for. A killed
@@ -66,22 +73,22 @@ impl Core {
     /// Returns this core, configured for a caller whose heartbeats overtake
     /// [transfers](crate::ready::Request::is_transfer).
     pub fn sent_in_pieces(mut self) -> Self {
-        self.sends_pieces = true;
+        self.options.sends_pieces = true;
         self
     }
 
     /// Returns this core, configured for a caller that reports each save with [`Core::saved`].
     pub fn saved_later(mut self) -> Self {
-        self.durable = Some((0, 0));
+        self.options.saves_later = true;
         self
     }
 
     /// Records that a save which began in `term` has made the log durable up to `index`. A leader
     /// may now count its own copy of those entries towards a majority.
     pub fn saved(&mut self, term: Term, index: Index) {
-        if self.durable.is_some_and(|durable| durable < (term, index)) {
-            self.durable = Some((term, index));
-            self.advance_commit_index();
+        // Entries that were saved in an older term may have been replaced since.
+        if term == self.current_term {
+            self.advance_match_index(self.me, index);
         }
     }
 

@@ -5,8 +5,7 @@
 //! follower, so the follower gets empty heartbeats instead until it answers.
 //!
 //! The lab provides this file, and its tests do not require flow control. To use it, queue requests
-//! with `queue_to_follower`, call `record_answer` for every reply of the current term, and call
-//! `record_failure` for every request that fails.
+//! with `queue_to_follower`, and call `record_answer` for every reply of the current term.
 
 use crate::{
     ServerId,
@@ -26,8 +25,8 @@ pub(crate) enum Flow {
     AwaitingAnswer { since: u64 },
     /// Request `seq` is on its way over a separate connection. Heartbeats overtake it, so their
     /// replies do not show that it was lost. The follower may be sent only small requests, and only
-    /// when a heartbeat is due, until `seq` itself is answered or fails. This happens only with a
-    /// [`Backend`](crate::backend::Backend).
+    /// when a heartbeat is due, until `seq` itself is answered or fails. Only a
+    /// [`Backend`](crate::backend::Backend) on a disk has such a connection.
     Transferring { seq: u64 },
 }
 
@@ -44,7 +43,7 @@ impl Core {
     pub(crate) fn queue_to_follower(&mut self, peer: ServerId, mut request: Request) {
         let Role::Leader(leader) = &mut self.role else { return };
         let (flow, seq) = (&mut leader.progress[peer].flow, self.next_seq);
-        let is_transfer = self.sends_pieces && request.is_transfer();
+        let is_transfer = self.options.sends_pieces && request.is_transfer();
         let is_small = !is_transfer && request.payload_bytes() <= REPEATED_BYTES_MAX;
         match flow {
             Flow::Open if is_transfer => *flow = Flow::Transferring { seq },
@@ -66,8 +65,8 @@ impl Core {
         }
     }
 
-    /// Records that request `failed` to `peer` will never be answered. This matters only for a
-    /// transfer in pieces, which the lab never starts.
+    /// Records that request `failed` to `peer` will never be answered. If it was a transfer, the
+    /// next answer lets the leader send it again.
     pub(crate) fn record_failure(&mut self, peer: ServerId, failed: u64) {
         if let Role::Leader(leader) = &mut self.role
             && leader.progress[peer].flow == (Flow::Transferring { seq: failed })
@@ -87,8 +86,8 @@ impl Request {
         }
     }
 
-    /// Returns whether this request is a *transfer*, which a [`Backend`](crate::backend::Backend)
-    /// sends apart from the heartbeats: a snapshot, or more than 8 KiB of commands.
+    /// Returns whether this request is a *transfer*, which a backend on a disk sends apart from the
+    /// heartbeats: a snapshot, or more than 8 KiB of commands.
     pub fn is_transfer(&self) -> bool {
         matches!(self, Request::InstallSnapshot(_)) || self.payload_bytes() > REPEATED_BYTES_MAX
     }

@@ -7,6 +7,7 @@ use rand::{SeedableRng, rngs::SmallRng};
 
 use crate::{
     Index, ServerId, Status, Term, Time,
+    backend::BackendOptions,
     flow::Flow,
     log::{Entry, Log},
     ready::{Head, Message},
@@ -42,18 +43,15 @@ pub struct Core {
     pub(crate) servers: usize,
     pub(crate) election_deadline: Time,
     pub(crate) rng: SmallRng,
-    /// Whether large requests are sent apart from heartbeats. False in the labs.
-    pub(crate) sends_pieces: bool,
 
     // --- Work that `node.rs` has not taken yet ---
     pub(crate) unsaved: UnsavedChanges,
-    /// With a disk: the term in which the latest completed save began, and the last index that it
-    /// included. `None` in the labs, where a save completes immediately.
-    pub(crate) durable: Option<(Term, Index)>,
     pub(crate) messages: Vec<Message>,
     pub(crate) next_seq: u64,
     /// Whether we have a snapshot from a leader that has not been delivered to the service yet.
     pub(crate) snapshot_to_apply: bool,
+    /// How that work is done. Only the provided code reads this.
+    pub(crate) options: BackendOptions,
 }
 
 /// The parts of the persistent state that have changed since the last save.
@@ -79,7 +77,8 @@ pub(crate) enum Role {
 /// Volatile state on leaders, reinitialised after election (Figure 2).
 #[derive(Debug)]
 pub(crate) struct LeaderState {
-    /// The replication progress of each server, including the leader itself.
+    /// The replication progress of each server, including the leader itself, whose `match_index`
+    /// follows its saves.
     pub(crate) progress: Vec<Progress>,
     /// The latest `commit_index`, and the time at which it was reached.
     pub(crate) last_commit: (Index, Time),
@@ -168,12 +167,11 @@ impl Core {
             servers,
             election_deadline: Duration::ZERO,
             rng: SmallRng::seed_from_u64(seed),
-            sends_pieces: false,
             unsaved: UnsavedChanges::default(),
-            durable: None,
             messages: Vec::new(),
             next_seq: 0,
             snapshot_to_apply: false,
+            options: BackendOptions::default(),
         };
         core.reset_election_timer(now);
         core
@@ -243,16 +241,5 @@ impl Core {
     pub(crate) fn log_changed_from(&mut self, index: Index) {
         let from = self.unsaved.log_from.map_or(index, |earlier| earlier.min(index));
         self.unsaved.log_from = Some(from);
-    }
-
-    /// Returns the leader's own `match_index`. That is the last index of its log in the labs, and
-    /// the last durable index on a server with a disk.
-    pub(crate) fn last_durable_index(&self) -> Index {
-        match self.durable {
-            None => self.log.last_index(),
-            Some((term, index)) if term == self.current_term => index,
-            // Entries that were saved in an older term may have been replaced since.
-            Some(_) => 0,
-        }
     }
 }

@@ -24,12 +24,12 @@ const ENTRY_TAG: Tag = Tag::new("raft::log::Entry");
 /// log index, so `keep` starts just after the snapshot, or at 1, and ends before `persist.from`. The
 /// head and each record are encoded by their tag.
 ///
-/// In the labs, [`Persister::save`] and `Persister::save_later` both store the change at once, so
-/// either will do. `node.rs` sends the messages that depend on it only afterwards.
+/// Pass the change to [`Persister::save`]. `node.rs` sends the messages that depend on it only
+/// afterwards.
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
-    // In memory, this is the same as `Persister::save`. A `Backend` waits for its disk by itself.
+    // This is `Persister::save`, except that it leaves any waiting for a disk to the backend.
     persister.save_later(Change {
         head: HEAD_TAG.encode(&head).expect("a head can be encoded").into(),
         // Stored entries outside this range are dropped.

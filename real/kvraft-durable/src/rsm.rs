@@ -192,11 +192,15 @@ impl<S: DurableMachine> DurableRsm<S> {
         self.lab.kill();
     }
 
-    /// Appends a command to the log, whatever the size limit.
+    /// Appends a command to the log if the log has room, whatever the command adds to the store.
     pub(crate) fn start(
         &self,
         command: S::Command,
     ) -> Result<StartedCommand<S::Output>, NotLeader> {
+        // The lab's `start` refuses a command that cannot be encoded, and reports why.
+        if !self.raft().has_room(labgob::encoded_len(&command).unwrap_or_default()) {
+            return Err(NotLeader);
+        }
         self.lab.start(command)
     }
 

@@ -25,31 +25,30 @@ use crate::{
     rejoin::RejoinState,
 };
 
-impl Backend for ServerState {
-    fn send(self: Arc<Self>, lab: Raft, message: Message) {
-        tokio::spawn(DurableRaft { lab, state: self }.send_when_allowed(message));
-    }
+/// The steps of the lab's driver on a real server.
+#[derive(Debug)]
+pub(crate) struct DurableBackend(pub(crate) Arc<ServerState>);
 
+impl Backend for DurableBackend {
     /// Treats the leader's disk like another follower: it counts towards a majority once it has
     /// confirmed the write.
-    fn after_save(self: Arc<Self>, lab: Raft, core: &Core) {
+    fn after_save(&self, lab: Raft, core: &Core) {
         let ((term, is_leader), last_index) = (core.state(), core.log().last_index());
-        if self.persister.is_on_disk() && is_leader {
+        if self.0.persister.is_on_disk() && is_leader {
+            let state = self.0.clone();
             tokio::spawn(async move {
-                self.persister.flushed().await;
+                state.persister.flushed().await;
                 lab.step(|core, _| core.saved(term, last_index));
             });
         }
     }
 
-    fn may_campaign(&self) -> bool {
-        self.rejoining.as_ref().is_none_or(RejoinState::may_campaign)
+    fn send(&self, lab: Raft, message: Message) {
+        tokio::spawn(DurableRaft { lab, state: self.0.clone() }.send_when_allowed(message));
     }
 
-    /// A new leader's first command always fits, because older entries cannot be committed without
-    /// it (§5.4.2).
-    fn has_room(&self, core: &Core, command: &[u8]) -> bool {
-        self.persister.takes(command.len()) || core.needs_entry_of_own()
+    fn may_campaign(&self) -> bool {
+        self.0.rejoining.as_ref().is_none_or(RejoinState::may_campaign)
     }
 }
 

@@ -122,7 +122,8 @@ impl DurableRaft {
             peers: own_ends,
             transfer_peers,
         });
-        let lab = Raft::with_backend(peers, me, persister.into(), apply, state.clone());
+        let backend = Box::new(durable::DurableBackend(state.clone()));
+        let lab = Raft::with_backend(peers, me, persister.into(), apply, backend);
         let raft = DurableRaft { lab, state };
         raft.start_polling_peers();
         raft
@@ -135,8 +136,9 @@ impl DurableRaft {
         server.with(self.raft_service()).with(self.piece_service()).with(self.rejoin_service())
     }
 
-    /// Returns the lab's handle to this server. Its [`Raft::service`] panics. Its
-    /// [`Raft::snapshot`] is safe, but delays later saves until the snapshot is written.
+    /// Returns the lab's handle to this server. Its [`Raft::service`] panics, and its
+    /// [`Raft::start`] ignores the storage's limit. Its [`Raft::snapshot`] is safe, but delays
+    /// later saves until the snapshot is written.
     pub fn lab(&self) -> &Raft {
         &self.lab
     }
@@ -154,7 +156,17 @@ impl DurableRaft {
     /// Like [`Raft::start`]. Also refuses a command that exceeds the [limit](Storage::limited) of
     /// the storage.
     pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {
+        let command = command.into();
+        if !self.has_room(command.len()) {
+            return (0, self.get_state().0, false);
+        }
         self.lab.start(command)
+    }
+
+    /// Returns whether the storage's limit allows a command of this size. A new leader's first
+    /// command always fits, because older entries cannot be committed without it (§5.4.2).
+    pub fn has_room(&self, command_bytes: usize) -> bool {
+        self.persister().takes(command_bytes) || self.lab.needs_entry_of_own()
     }
 
     /// Returns the current term, and whether this server believes that it is the leader.

@@ -232,7 +232,6 @@ if let Role::Leader(leader) = &mut self.role {
             "Log::term",
             "Log::entry",
             "Core::log_changed_from",
-            "Core::last_durable_index",
             "ApplyMsg::Command",
         ],
     },
