@@ -3,7 +3,12 @@
 
 use raft::{ApplyMsg, Persister, Raft};
 
-use crate::{NotLeader, Rsm, StateMachine, replica::Replica, rsm::StartedCommand};
+use crate::{
+    NotLeader, Rsm, StateMachine,
+    replica::Replica,
+    rsm::StartedCommand,
+    session::{ExactlyOnce, Sessions},
+};
 
 impl<S: StateMachine> Rsm<S> {
     /// Starts a server on a running Raft. The task that `applier` returns reads the apply channel.
@@ -12,7 +17,7 @@ impl<S: StateMachine> Rsm<S> {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let replica = Replica::from_stored_snapshot(machine, Persister::new(), None, |_, _| {});
+        let replica = Replica::from_stored_snapshot(machine, Persister::new(), None);
         Rsm::spawn_tasks(raft, replica, applier)
     }
 
@@ -32,5 +37,12 @@ impl<S: StateMachine> Rsm<S> {
     /// Like [`Rsm::inspect`], but `change` may modify the state. Only this server sees the change.
     pub fn inspect_mut<T>(&self, change: impl FnOnce(&mut S) -> T) -> T {
         change(&mut self.shared.lock_replica().machine)
+    }
+}
+
+impl<S: StateMachine> ExactlyOnce<S> {
+    /// Returns both parts for a change that is not a command, such as discarding a stored reply.
+    pub fn parts_mut(&mut self) -> (&mut S, &mut Sessions<S::Output>) {
+        (&mut self.machine, &mut self.sessions)
     }
 }

@@ -2,10 +2,7 @@
 
 use raft::Persister;
 
-use crate::{
-    machine::StateMachine,
-    type_checks::{WriteSnapshot, restore_or_panic},
-};
+use crate::{machine::StateMachine, type_checks::restore_or_panic};
 
 /// A state machine together with its storage.
 pub(crate) struct Replica<S> {
@@ -17,9 +14,6 @@ pub(crate) struct Replica<S> {
     applied_bytes: usize,
     /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,
-    /// Calls [`StateMachine::snapshot`]. A [`Server`](crate::Server) also checks that the snapshot
-    /// can be read, because it will replace the log.
-    write_snapshot: WriteSnapshot<S>,
 }
 
 impl<S: StateMachine> Replica<S> {
@@ -28,7 +22,6 @@ impl<S: StateMachine> Replica<S> {
         machine: S,
         persister: Persister,
         raft_state_bytes_max: Option<usize>,
-        write_snapshot: WriteSnapshot<S>,
     ) -> Self {
         let snapshot = persister.read_snapshot();
         let mut replica = Replica {
@@ -37,7 +30,6 @@ impl<S: StateMachine> Replica<S> {
             raft_state_bytes_max,
             applied_bytes: 0,
             snapshot_bytes: 0,
-            write_snapshot,
         };
         if !snapshot.is_empty() {
             replica.install_snapshot(&snapshot);
@@ -97,7 +89,7 @@ impl<S: StateMachine> Replica<S> {
     /// Returns a snapshot of the state machine.
     fn encode_snapshot(&mut self) -> Vec<u8> {
         let mut snapshot = Vec::with_capacity(self.snapshot_bytes + self.snapshot_bytes / 4);
-        (self.write_snapshot)(&mut self.machine, &mut snapshot);
+        self.machine.snapshot(&mut snapshot);
         self.snapshot_bytes = snapshot.len();
         snapshot
     }

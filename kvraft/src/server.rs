@@ -3,13 +3,7 @@
 
 use raft::{Persister, Raft, RaftEnd, ServerId};
 
-use crate::{
-    machine::StateMachine,
-    rsm::Rsm,
-    service::create_rpc_service,
-    session::ExactlyOnce,
-    type_checks::{write_snapshot, write_snapshot_with_trial},
-};
+use crate::{machine::StateMachine, rsm::Rsm, service::create_rpc_service, session::ExactlyOnce};
 
 /// A server. Clones are handles to the same server.
 pub struct Server<S: StateMachine> {
@@ -27,23 +21,20 @@ impl<S: StateMachine + Default> Server<S> {
     /// starts with its default value. `raft_state_bytes_max` is the labs' `maxraftstate`. `None`
     /// corresponds to -1 there, and means that no snapshots are taken.
     ///
-    /// A small snapshot is restored on trial into another default state machine before it replaces
-    /// the log. If that fails, the server panics and stops. See also [`Rsm::make`].
+    /// # Panics
+    /// Panics if the stored snapshot cannot be decoded. See [`Rsm::make`].
     pub fn start(
         peers: Vec<RaftEnd>,
         me: ServerId,
         persister: Persister,
         raft_state_bytes_max: Option<usize>,
     ) -> Server<S> {
-        let (machine, write) = (ExactlyOnce::new(S::default()), write_snapshot_with_trial);
-        let rsm =
-            Rsm::with_snapshot_writer(peers, me, persister, raft_state_bytes_max, machine, write);
-        Server { rsm }
+        Server::start_with(peers, me, persister, raft_state_bytes_max, S::default())
     }
 }
 
 impl<S: StateMachine> Server<S> {
-    /// Like `start`, but uses `machine` as the initial state, and restores no snapshot on trial.
+    /// Like `start`, but uses `machine` as the initial state.
     pub fn start_with(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -51,10 +42,8 @@ impl<S: StateMachine> Server<S> {
         raft_state_bytes_max: Option<usize>,
         machine: S,
     ) -> Server<S> {
-        let (machine, write) = (ExactlyOnce::new(machine), write_snapshot);
-        let rsm =
-            Rsm::with_snapshot_writer(peers, me, persister, raft_state_bytes_max, machine, write);
-        Server { rsm }
+        let machine = ExactlyOnce::new(machine);
+        Server { rsm: Rsm::make(peers, me, persister, raft_state_bytes_max, machine) }
     }
 
     /// Returns the replicated state machine.

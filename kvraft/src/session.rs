@@ -127,11 +127,6 @@ impl<S: StateMachine> ExactlyOnce<S> {
         &self.machine
     }
 
-    /// Returns both parts for a change that is not a command, such as discarding a stored reply.
-    pub fn parts_mut(&mut self) -> (&mut S, &mut Sessions<S::Output>) {
-        (&mut self.machine, &mut self.sessions)
-    }
-
     /// Returns the type tag of the session table in a snapshot.
     fn sessions_tag() -> Tag {
         S::SESSIONS.unwrap_or_else(Tag::of::<Sessions<S::Output>>)

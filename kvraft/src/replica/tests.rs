@@ -11,8 +11,7 @@ use crate::machine::StateMachine;
 fn replica_with(raft_state_bytes: usize) -> Replica<String> {
     let persister = Persister::new();
     persister.save_raft_state(&vec![0; raft_state_bytes]);
-    let write = |text: &mut String, out: &mut Vec<u8>| text.snapshot(out);
-    Replica::from_stored_snapshot("old".into(), persister, Some(1000), write)
+    Replica::from_stored_snapshot("old".into(), persister, Some(1000))
 }
 
 fn snapshot_at(raft_state_bytes: usize, applied_bytes: usize) -> Option<Vec<u8>> {

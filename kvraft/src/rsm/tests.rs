@@ -69,12 +69,8 @@ impl TestServer {
         for (.., committed) in rafts {
             tokio::spawn(async move { while committed.recv().await.is_some() {} });
         }
-        let replica = Replica::from_stored_snapshot(
-            String::new(),
-            persister.clone(),
-            raft_state_bytes_max,
-            |text, out| text.snapshot(out),
-        );
+        let replica =
+            Replica::from_stored_snapshot(String::new(), persister.clone(), raft_state_bytes_max);
         let rsm = Rsm::spawn_tasks(raft, replica, |_| pending());
         TestServer { rsm, committed, persister, _network: network }
     }

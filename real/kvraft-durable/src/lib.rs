@@ -7,6 +7,7 @@
 //! | `machine` | what a state machine can tell a server in addition to the lab's trait |
 //! | `rsm` | submits commands and reads, applies entries, and takes snapshots |
 //! | `stored_types` | refuses data that a changed or renamed type would misread |
+//! | `trial` | restores a snapshot on trial before it replaces the log |
 //! | `pending` | lets a retry wait for the log entry of its first attempt |
 //! | `limit`, `replies` | keep the data and the stored replies within the size limit |
 
@@ -21,6 +22,7 @@ mod server;
 mod stored_types;
 #[cfg(test)]
 mod tests;
+mod trial;
 
 pub use limit::Growth;
 pub use machine::{Call, DurableMachine};

@@ -17,11 +17,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::FutureExt;
-use kvraft::{
-    NotLeader, Rsm, StateMachine,
-    rsm::StartedCommand,
-    type_checks::{WriteSnapshot, restore_or_panic},
-};
+use kvraft::{NotLeader, Rsm, StateMachine, rsm::StartedCommand, type_checks::restore_or_panic};
 use labgob::{DecodeError, Decoder, Tag};
 use large_data::{LARGE_DATA_THRESHOLD_BYTES, block_if_large};
 use raft::{ApplyMsg, ApplyReceiver, Index, RaftEnd, ServerId, apply_channel};
@@ -38,6 +34,7 @@ use crate::{
     pending::{FirstAttempt, PendingCalls},
     replies::ReplySweeper,
     stored_types::StoredTypes,
+    trial::WriteSnapshot,
 };
 
 /// The range for the fraction of the log's size limit at which a snapshot is due. The fraction is

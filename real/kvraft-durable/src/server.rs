@@ -6,14 +6,13 @@ use std::sync::Arc;
 use kvraft::{
     service::{Reply, SERVICE_NAME, reply_from_output},
     session::{ExactlyOnce, Request},
-    type_checks::write_snapshot_with_trial,
 };
 use labrpc::Service;
 use raft::{RaftEnd, ServerId};
 use raft_disk::Storage;
 use raft_durable::{DurableRaft, OpenError, RunningServer, ServerConfig};
 
-use crate::{DurableMachine, DurableRsm};
+use crate::{DurableMachine, DurableRsm, trial::write_snapshot_with_trial};
 
 /// A server. Clones are handles to the same server. The lab's [`kvraft::Clerk`] is its client.
 pub struct DurableServer<S: DurableMachine> {
@@ -54,6 +53,9 @@ impl<S: DurableMachine + Default> DurableServer<S> {
     }
 
     /// Like [`kvraft::Server::start`], for any storage. Use [`DurableServer::open`] for a real disk.
+    ///
+    /// A small snapshot is restored on trial into another default state machine before it replaces
+    /// the log. If that fails, the server panics and stops.
     pub fn on_storage(
         peers: Vec<RaftEnd>,
         me: ServerId,

@@ -12,7 +12,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use kvraft::type_checks::{WriteSnapshot, restore_on_trial, restore_or_panic};
+use kvraft::type_checks::restore_or_panic;
 use labgob::{
     DecodeError, Decoder, Tag, VariantDigest,
     watch::{SeenTypes, TagMode, watch},
@@ -21,7 +21,10 @@ use labgob_layout::check_layout_change;
 use raft::log::Entry;
 use raft_disk::Storage;
 
-use crate::DurableMachine;
+use crate::{
+    DurableMachine,
+    trial::{WriteSnapshot, restore_on_trial},
+};
 
 /// The end of the refusal of a changed command or output.
 const UNDO_ADVICE: &str = "Undo the change, and add new variants only at the end";

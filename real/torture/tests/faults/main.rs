@@ -12,6 +12,7 @@ mod pipelines;
 mod redis;
 mod slow_follower;
 mod stored_types;
+mod unreadable_snapshots;
 #[path = "../../../../tests/labs-as-libraries/tests/faults/unreadable_types.rs"]
 mod unreadable_types;
 mod whole_pipelines;
