@@ -99,7 +99,6 @@
 mod clerk;
 mod configurations;
 mod directory;
-mod handover;
 mod key;
 mod machine;
 mod movers;
@@ -108,11 +107,11 @@ mod replica;
 mod rpc;
 mod server;
 mod shared;
+mod transfer;
 mod views;
 
 pub use clerk::{Clerk, Owners, WrongGroup, answer_of_group};
 pub use directory::{MakeEnd, ServerRpcClient};
-pub use handover::{Arrival, Departure, HandOver, SHARD, Shard};
 pub use key::key2shard;
 pub use machine::{Command, GROUP_STATE_TAG, Output, ShardKv, Status};
 pub use place::Place;
@@ -120,3 +119,4 @@ pub use replica::Replica;
 pub use rpc::{Refusal, ServerEnd, ShardKvService, ShardKvServiceClient};
 pub use server::{ShardKvServer, reply_from_output};
 pub use shared::Shared;
+pub use transfer::{Arrival, Departure, HandOver, SHARD, Shard};

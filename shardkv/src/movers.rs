@@ -7,7 +7,7 @@ use kvraft::clerk::{Group, ROUND_PAUSE};
 use tarpc::context;
 use tokio::task::JoinSet;
 
-use crate::{directory::ServerRpcClient, handover::HandOver, machine::Command, shared::Shared};
+use crate::{directory::ServerRpcClient, machine::Command, shared::Shared, transfer::HandOver};
 
 /// How often to check for unfinished transfers. Even with `Shared::reconfigured`, a new leader must
 /// poll to find the transfers that the previous leader left behind.

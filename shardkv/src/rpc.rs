@@ -5,7 +5,7 @@ use kvraft::{kv, session::Request};
 use labrpc::ClientEnd;
 use serde::{Deserialize, Serialize};
 
-use crate::handover::HandOver;
+use crate::transfer::HandOver;
 
 /// The reason why a server could not complete a request. The course calls this `Err`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

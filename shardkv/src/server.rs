@@ -9,11 +9,11 @@ use raft::Raft;
 use tarpc::{context::Context, server::Serve as _};
 
 use crate::{
-    handover::{HandOver, SHARD},
     machine::{Command, Output, ShardKv},
     place::Place,
     rpc::{Refusal, ShardKvService},
     shared::Shared,
+    transfer::{HandOver, SHARD},
 };
 
 /// A server. Clones are handles to the same server.

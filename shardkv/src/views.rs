@@ -5,9 +5,9 @@
 use shardctrler::ConfigNum;
 
 use crate::{
-    handover::Departure,
     machine::{ShardKv, Status},
     server::ShardKvServer,
+    transfer::Departure,
 };
 
 impl ShardKvServer {
