@@ -1,7 +1,7 @@
 //! Stops a server when it is killed, or when a step panics. The lab provides this file.
 //!
 //! A stopped server may still be reachable. An RPC handler has to return something, so it replies
-//! with a [`Refusal`], which the leader treats like a lost reply.
+//! with a [refusal](RefusableReply::REFUSAL), which the leader treats like a lost reply.
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
@@ -77,24 +77,24 @@ impl Shared {
 }
 
 /// A reply that can say that a server takes no part, for example because it was killed.
-pub trait Refusal: Sized + PartialEq {
+pub trait RefusableReply: Sized + PartialEq {
     /// The refusal. Its term is 0, which no candidate or leader has.
     const REFUSAL: Self;
 }
 
-impl Refusal for RequestVoteReply {
+impl RefusableReply for RequestVoteReply {
     const REFUSAL: Self = Self { term: 0, vote_granted: false };
 }
 
-impl Refusal for AppendEntriesReply {
+impl RefusableReply for AppendEntriesReply {
     const REFUSAL: Self = Self { term: 0, success: false, conflict: None };
 }
 
-impl Refusal for InstallSnapshotReply {
+impl RefusableReply for InstallSnapshotReply {
     const REFUSAL: Self = Self { term: 0 };
 }
 
 /// Returns a follower's reply, or `None` if the call has failed or was refused.
-pub(crate) fn answer_of<T: Refusal, E>(reply: Result<T, E>) -> Option<T> {
+pub(crate) fn answer_of<T: RefusableReply, E>(reply: Result<T, E>) -> Option<T> {
     reply.ok().filter(|reply| *reply != T::REFUSAL)
 }

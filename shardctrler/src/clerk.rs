@@ -41,9 +41,9 @@ impl Clerk {
     /// configuration.
     ///
     /// A group that has left may join again on servers with empty storage, if those servers were
-    /// started after the Leave, and the old ones have handed over all shards. **The last group to
-    /// leave hands over nothing.** It must keep its servers or come back under a new gid, because
-    /// otherwise no transfer takes place and its shards are served empty.
+    /// started after the Leave, and the old ones have transferred all shards. **The last group to
+    /// leave transfers nothing.** It must keep its servers or come back under a new gid, because
+    /// otherwise its shards are served empty.
     ///
     /// # Errors
     /// Fails without changing anything if a gid is 0 or already present, if a group has no servers,

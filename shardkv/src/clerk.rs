@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 use crate::{
     directory::{EndpointCache, MakeEnd, ServerRpcClient},
     key::key2shard,
-    rpc::Refusal,
+    rpc::ShardKvError,
 };
 
 /// How long to wait before asking the controller for a newer configuration, as in the course.
@@ -102,11 +102,11 @@ pub struct WrongGroup;
 // lab: 4B
 /// Returns a server's reply if it holds for its whole group, and `None` to try another server.
 /// A value and `WrongGroup` hold for the whole group.
-pub fn answer_of_group(reply: Result<String, Refusal>) -> Option<Result<String, WrongGroup>> {
+pub fn answer_of_group(reply: Result<String, ShardKvError>) -> Option<Result<String, WrongGroup>> {
     match reply {
         Ok(value) => Some(Ok(value)),
-        Err(Refusal::WrongGroup) => Some(Err(WrongGroup)),
-        Err(Refusal::WrongLeader | Refusal::NotReady) => None,
+        Err(ShardKvError::WrongGroup) => Some(Err(WrongGroup)),
+        Err(ShardKvError::WrongLeader | ShardKvError::NotReady) => None,
     }
 }
 

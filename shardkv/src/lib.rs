@@ -23,23 +23,27 @@
 //! A group keeps a [`Status`] for each shard, which only log entries can change:
 //!
 //! ```text
-//!                  ours now, and never had an owner
-//!            ┌───────────────────────────────────────┐
-//!            │                                       ▼
-//!         Absent ──── ours now ────► Arriving ─── install ───► Serving ◄──── ours again ───┐
-//!            ▲                          │                       │   │                      │
-//!            │                          │                       │   └── no owner now ──► Parked
-//!            └──── another group's now (the data waits in `departures`) ───────────────────┘
+//! ┌────────┐                        ┌─ we are the shard's latest owner ─────────────────────┐
+//! │        │                        │                                                       │
+//! │        ├─ ours, from another ───┼─► Arriving ─── installed while it has no owner ──┐    │
+//! │        │                        │      │                                           │    │
+//! │ Absent │                        │      │ installed while it is ours                │    │
+//! │        │                        │      ▼                                           ▼    │
+//! │        ├─ ours, as first owner ─┼─► Serving ──────── it has no owner now ──────► Parked │
+//! │        │                        │      ▲                                           │    │
+//! │        │                        │      └──────────────── ours again ───────────────┘    │
+//! │        │◄─ another group's now ─┤                                                       │
+//! └────────┘                        └───────────────────────────────────────────────────────┘
 //! ```
 //!
-//! The bottom arrow starts at `Arriving`, `Serving` and `Parked`. A shard that has lost its owner
-//! while it was `Arriving` becomes `Parked` when it is installed.
+//! A *transfer* brings a shard's data from one group to the next. It is an [`Arrival`] in the
+//! destination group, and a [`Departure`] in the source group, which keeps the data there.
 //!
 //! # One shard transfer
 //!
 //! Suppose that configuration 7 moves shard 3 from group A to group B. Both groups identify this
-//! transfer as (7, 3), which is a [`HandOver`]. B's leader sends all the requests. Each step marked
-//! `log:` is committed before the next one begins.
+//! transfer as (7, 3), which is a [`TransferId`]. B's leader sends all the requests. Each step
+//! marked `log:` is committed before the next one begins.
 //!
 //! ```text
 //!        A                                                   B
@@ -115,8 +119,8 @@ pub use directory::{MakeEnd, ServerRpcClient};
 pub use key::key2shard;
 pub use machine::{Command, GROUP_STATE_TAG, Output, ShardKv, Status};
 pub use place::Place;
-pub use replica::Replica;
-pub use rpc::{Refusal, ServerEnd, ShardKvService, ShardKvServiceClient};
+pub use replica::GroupReplica;
+pub use rpc::{ServerEnd, ShardKvError, ShardKvService, ShardKvServiceClient};
 pub use server::{ShardKvServer, reply_from_output};
 pub use shared::Shared;
-pub use transfer::{Arrival, Departure, HandOver, SHARD, Shard};
+pub use transfer::{Arrival, Departure, SHARD, Shard, TransferId};

@@ -1,5 +1,4 @@
-//! Moves shards between groups. The leader of the destination group drives each transfer from start
-//! to finish.
+//! Runs the transfers. The leader of the destination group drives each one from start to finish.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -7,7 +6,7 @@ use kvraft::clerk::{Group, ROUND_PAUSE};
 use tarpc::context;
 use tokio::task::JoinSet;
 
-use crate::{directory::ServerRpcClient, machine::Command, shared::Shared, transfer::HandOver};
+use crate::{directory::ServerRpcClient, machine::Command, shared::Shared, transfer::TransferId};
 
 /// How often to check for unfinished transfers. Even with `Shared::reconfigured`, a new leader must
 /// poll to find the transfers that the previous leader left behind.
@@ -47,9 +46,9 @@ impl Shared {
     /// replicated state, because another leader may have performed the previous one.
     async fn run_incoming_transfer(
         self: Arc<Self>,
-        id: HandOver,
+        id: TransferId,
         mut source: Group<ServerRpcClient>,
-    ) -> HandOver {
+    ) -> TransferId {
         while self.is_leader()
             && let Some(arrival) = self.replica.arrivals().get(&id)
         {
@@ -70,7 +69,7 @@ impl Shared {
     /// if either step fails.
     async fn pull_and_install_shard(
         &self,
-        id: HandOver,
+        id: TransferId,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
         let pull = |server: ServerRpcClient| async move {
@@ -88,7 +87,7 @@ impl Shared {
     /// that the transfer is complete. Returns `None` if either step fails.
     async fn complete_transfer(
         &self,
-        id: HandOver,
+        id: TransferId,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
         let delete = |server: ServerRpcClient| async move {
@@ -102,7 +101,7 @@ impl Shared {
     }
 
     /// Records a step of a transfer for `make logs` and `make view`. No test requires these records.
-    fn trace_transfer_step(&self, HandOver { num, shard }: HandOver, bytes: usize, step: &str) {
+    fn trace_transfer_step(&self, TransferId { num, shard }: TransferId, bytes: usize, step: &str) {
         tracing::trace!(target: "shardkv", topic = "SHARD", server = &*self.name, gid = self.gid, num, shard, bytes, "{step}");
     }
 }

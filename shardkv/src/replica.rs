@@ -7,12 +7,12 @@ use kvraft::{NotLeader, Rsm};
 use raft::Raft;
 use shardctrler::ConfigNum;
 
-use crate::{Arrival, Command, HandOver, Output, ShardKv};
+use crate::{Arrival, Command, Output, ShardKv, TransferId};
 
-/// One server's copy of the state of its group, and the log through which that state changes. In
-/// this lab, read `self.replica` as your `Rsm<ShardKv>`. The trait lets the real servers run the
-/// same tasks on their own data.
-pub trait Replica: Send + Sync {
+/// One server's copy of the state of its group, and the log through which that state changes. Read
+/// `self.replica` as your `Rsm<ShardKv>`. It is a trait so that the tasks also run on another log,
+/// such as that of the unit tests.
+pub trait GroupReplica: Send + Sync {
     /// Returns the underlying Raft server.
     fn raft(&self) -> &Raft;
 
@@ -20,7 +20,7 @@ pub trait Replica: Send + Sync {
     fn config_num(&self) -> ConfigNum;
 
     /// Returns the unfinished incoming transfers.
-    fn arrivals(&self) -> BTreeMap<HandOver, Arrival>;
+    fn arrivals(&self) -> BTreeMap<TransferId, Arrival>;
 
     /// Returns whether any client has used one of the group's shards.
     fn has_sessions(&self) -> bool;
@@ -30,7 +30,7 @@ pub trait Replica: Send + Sync {
     fn submit(&self, command: Command) -> BoxFuture<'_, Result<Output, NotLeader>>;
 }
 
-impl Replica for Rsm<ShardKv> {
+impl GroupReplica for Rsm<ShardKv> {
     fn raft(&self) -> &Raft {
         Rsm::raft(self)
     }
@@ -39,7 +39,7 @@ impl Replica for Rsm<ShardKv> {
         self.inspect(|group| group.config.num)
     }
 
-    fn arrivals(&self) -> BTreeMap<HandOver, Arrival> {
+    fn arrivals(&self) -> BTreeMap<TransferId, Arrival> {
         self.inspect(|group| group.arrivals.clone())
     }
 

@@ -5,11 +5,11 @@ use kvraft::{kv, session::Request};
 use labrpc::ClientEnd;
 use serde::{Deserialize, Serialize};
 
-use crate::transfer::HandOver;
+use crate::transfer::TransferId;
 
 /// The reason why a server could not complete a request. The course calls this `Err`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Refusal {
+pub enum ShardKvError {
     /// This group does not serve the key now, and has not executed this attempt. Ask the controller
     /// for a newer configuration.
     WrongGroup,
@@ -26,20 +26,20 @@ pub enum Refusal {
 #[tarpc::service]
 pub trait ShardKvService {
     /// Executes a clerk's Get, Put or Append.
-    async fn submit(request: Request<kv::Command>) -> Result<String, Refusal>;
+    async fn submit(request: Request<kv::Command>) -> Result<String, ShardKvError>;
     /// Returns the encoded data of a departing shard. The data is frozen, so any server of the
     /// group that has it may answer, not only the leader.
-    async fn pull(id: HandOver) -> Result<Bytes, Refusal>;
+    async fn pull(id: TransferId) -> Result<Bytes, ShardKvError>;
     /// Deletes the source's copy of a shard that the destination has committed. Replies once the
     /// deletion is committed too.
-    async fn delete(id: HandOver) -> Result<(), Refusal>;
+    async fn delete(id: TransferId) -> Result<(), ShardKvError>;
 }
 
 /// An endpoint for calling one server.
 pub type ServerEnd = ClientEnd<ShardKvServiceRequest, ShardKvServiceResponse>;
 
 impl ShardKvServiceClient<ServerEnd> {
-    /// Returns the untyped endpoint of the server. The lab does not need it.
+    /// Returns the untyped endpoint of the server.
     pub fn end(&self) -> &labrpc::End {
         self.0.untyped()
     }

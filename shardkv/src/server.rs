@@ -11,9 +11,9 @@ use tarpc::{context::Context, server::Serve as _};
 use crate::{
     machine::{Command, Output, ShardKv},
     place::Place,
-    rpc::{Refusal, ShardKvService},
+    rpc::{ShardKvError, ShardKvService},
     shared::Shared,
-    transfer::{HandOver, SHARD},
+    transfer::{SHARD, TransferId},
 };
 
 /// A server. Clones are handles to the same server.
@@ -68,7 +68,11 @@ impl ShardKvService for ShardKvServer {
     // lab: 4B
     /// Executes a clerk's request by sending it through the log, unless the server must first
     /// catch up (`Shared::check_caught_up`).
-    async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
+    async fn submit(
+        self,
+        _: Context,
+        request: Request<kv::Command>,
+    ) -> Result<String, ShardKvError> {
         self.shared.check_caught_up()?;
         // Ownership is checked when the request is applied. A check here would not be enough,
         // because the shard can move between now and then.
@@ -78,10 +82,10 @@ impl ShardKvService for ShardKvServer {
     // lab: 4B
     /// Returns the data of a departing shard to the destination group. `SHARD` encodes it.
     /// Refuses unless this server has the frozen data of that very transfer.
-    async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
+    async fn pull(self, _: Context, id: TransferId) -> Result<Bytes, ShardKvError> {
         self.shared.check_config_reached(id.num)?;
         let contents = self.rsm.inspect(|group| group.departing_shard(id));
-        let contents = contents.ok_or(Refusal::NotReady)?;
+        let contents = contents.ok_or(ShardKvError::NotReady)?;
         Ok(SHARD.encode(&contents).expect("a shard can be encoded").into())
     }
 
@@ -93,9 +97,9 @@ impl ShardKvService for ShardKvServer {
     /// that started the transfer. The destination pulled the data from a server that had applied
     /// that configuration, so it is committed and every leader has it (Leader Completeness, Figure
     /// 3).
-    async fn delete(self, _: Context, id: HandOver) -> Result<(), Refusal> {
+    async fn delete(self, _: Context, id: TransferId) -> Result<(), ShardKvError> {
         let done = self.rsm.submit(Command::Delete(id)).await;
-        done.map(drop).map_err(|_| Refusal::WrongLeader)
+        done.map(drop).map_err(|_| ShardKvError::WrongLeader)
     }
 }
 
@@ -104,10 +108,10 @@ impl ShardKvService for ShardKvServer {
 ///
 /// # Errors
 /// Returns the reason why the clerk must try again elsewhere or later.
-pub fn reply_from_output(output: Result<Output, NotLeader>) -> Result<String, Refusal> {
+pub fn reply_from_output(output: Result<Output, NotLeader>) -> Result<String, ShardKvError> {
     match output {
         Ok(Output::Answer(Some(value))) => Ok(value),
-        Ok(Output::WrongGroup) => Err(Refusal::WrongGroup),
-        Ok(Output::Answer(None) | Output::Done) | Err(NotLeader) => Err(Refusal::WrongLeader),
+        Ok(Output::WrongGroup) => Err(ShardKvError::WrongGroup),
+        Ok(Output::Answer(None) | Output::Done) | Err(NotLeader) => Err(ShardKvError::WrongLeader),
     }
 }

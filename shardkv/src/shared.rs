@@ -10,8 +10,8 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     configurations::POLL_INTERVAL,
     directory::{EndpointCache, MakeEnd},
-    replica::Replica,
-    rpc::Refusal,
+    replica::GroupReplica,
+    rpc::ShardKvError,
 };
 
 /// One server's identity, its view of the group, and the signals that wake its tasks.
@@ -20,7 +20,7 @@ pub struct Shared {
     /// This server's name in traces.
     pub(crate) name: String,
     /// The server's `Rsm`, through which the tasks read the group's state and submit commands.
-    pub(crate) replica: Box<dyn Replica>,
+    pub(crate) replica: Box<dyn GroupReplica>,
     pub(crate) directory: EndpointCache,
     /// Lets a handler wake the polling task if another group has a newer configuration. Like
     /// `reconfigured`, it only saves time, so it need not be used.
@@ -35,7 +35,7 @@ pub struct Shared {
 impl Shared {
     /// Starts the background tasks of a server in group `gid`. Traces call the server `name`.
     pub fn start_tasks(
-        replica: impl Replica + 'static,
+        replica: impl GroupReplica + 'static,
         gid: Gid,
         name: String,
         controller: &[End],
@@ -106,26 +106,26 @@ impl Shared {
     ///
     /// # Errors
     /// Refuses the request until the server has caught up.
-    pub fn check_caught_up(&self) -> Result<(), Refusal> {
+    pub fn check_caught_up(&self) -> Result<(), ShardKvError> {
         if self.has_caught_up() {
             return Ok(());
         }
-        Err(if self.is_leader() { Refusal::NotReady } else { Refusal::WrongLeader })
+        Err(if self.is_leader() { ShardKvError::NotReady } else { ShardKvError::WrongLeader })
     }
 
     // lab: 4B, helper
     /// Checks that this server is running, and has applied configuration `num`.
     ///
     /// # Errors
-    /// Returns [`Refusal::NotReady`] otherwise.
-    pub fn check_config_reached(&self, num: ConfigNum) -> Result<(), Refusal> {
+    /// Returns [`ShardKvError::NotReady`] otherwise.
+    pub fn check_config_reached(&self, num: ConfigNum) -> Result<(), ShardKvError> {
         if self.killed.is_cancelled() {
-            return Err(Refusal::NotReady);
+            return Err(ShardKvError::NotReady);
         }
         if self.replica.config_num() < num {
             // The caller has a newer configuration than we do, so poll the controller now.
             self.behind.notify_one();
-            return Err(Refusal::NotReady);
+            return Err(ShardKvError::NotReady);
         }
         Ok(())
     }

@@ -18,7 +18,7 @@ pub const SHARD: Tag = Tag::new("kvraft::session::ExactlyOnce<kvraft::kv::Kv>");
 /// this ID whichever configuration they have reached since, so a message about one transfer cannot
 /// be mistaken for a message about another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct HandOver {
+pub struct TransferId {
     /// The shard. This field comes first so that the transfers of one shard sort next to each
     /// other, in order.
     pub shard: usize,

@@ -7,7 +7,7 @@ use std::{
 
 use bytes::Bytes;
 use raft::{
-    Index, Raft, Refusal, ServerId, Status,
+    Index, Raft, RefusableReply, ServerId, Status,
     append_entries::{AppendEntriesArgs, AppendEntriesReply},
     backend::Backend,
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},

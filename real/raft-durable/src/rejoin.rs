@@ -22,7 +22,7 @@ use std::{
 
 use labrpc::{ClientEnd, End, Service};
 use raft::{
-    RaftEnd, Refusal, ServerId, Time,
+    RaftEnd, RefusableReply, ServerId, Time,
     append_entries::AppendEntriesReply,
     install_snapshot::InstallSnapshotReply,
     request_vote::RequestVoteReply,

@@ -17,8 +17,8 @@ use labrpc::{End, Latency, Network, Server, Service};
 use raft::{Persister, Raft};
 use shardctrler::{Config, ConfigNum};
 use shardkv::{
-    Arrival, Command, HandOver, MakeEnd, Output, Place, Refusal, Replica, ShardKvServer,
-    ShardKvService, Shared,
+    Arrival, Command, GroupReplica, MakeEnd, Output, Place, ShardKvError, ShardKvServer,
+    ShardKvService, Shared, TransferId,
 };
 use tarpc::{context::Context, server::Serve as _};
 use tokio::time::sleep;
@@ -35,7 +35,7 @@ pub(crate) struct State {
     pub(crate) configs: Vec<Config>,
     /// The number of the configuration that the log has applied.
     pub(crate) num: ConfigNum,
-    pub(crate) arrivals: BTreeMap<HandOver, Arrival>,
+    pub(crate) arrivals: BTreeMap<TransferId, Arrival>,
     /// The requests that clerks have sent.
     pub(crate) requests: Vec<Request<kv::Command>>,
     /// The steps that have succeeded. A step that is repeated is listed once.
@@ -157,19 +157,23 @@ impl Fakes {
 }
 
 impl ShardKvService for Fakes {
-    async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
+    async fn submit(
+        self,
+        _: Context,
+        request: Request<kv::Command>,
+    ) -> Result<String, ShardKvError> {
         self.state().requests.push(request);
-        self.step("submit".into()).await.then(|| "x".into()).ok_or(Refusal::WrongLeader)
+        self.step("submit".into()).await.then(|| "x".into()).ok_or(ShardKvError::WrongLeader)
     }
 
-    async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
+    async fn pull(self, _: Context, id: TransferId) -> Result<Bytes, ShardKvError> {
         let is_done = self.step(format!("pull({}, {})", id.num, id.shard)).await;
-        is_done.then(shard_bytes).ok_or(Refusal::NotReady)
+        is_done.then(shard_bytes).ok_or(ShardKvError::NotReady)
     }
 
-    async fn delete(self, _: Context, id: HandOver) -> Result<(), Refusal> {
+    async fn delete(self, _: Context, id: TransferId) -> Result<(), ShardKvError> {
         let is_done = self.step(format!("delete({}, {})", id.num, id.shard)).await;
-        is_done.then_some(()).ok_or(Refusal::WrongLeader)
+        is_done.then_some(()).ok_or(ShardKvError::WrongLeader)
     }
 }
 
@@ -184,7 +188,7 @@ struct Log {
     fakes: Fakes,
 }
 
-impl Replica for Log {
+impl GroupReplica for Log {
     fn raft(&self) -> &Raft {
         &self.raft
     }
@@ -193,7 +197,7 @@ impl Replica for Log {
         self.fakes.state().num
     }
 
-    fn arrivals(&self) -> BTreeMap<HandOver, Arrival> {
+    fn arrivals(&self) -> BTreeMap<TransferId, Arrival> {
         self.fakes.state().arrivals.clone()
     }
 

@@ -3,7 +3,7 @@
 use kvraft::StateMachine;
 use labgob::Decoder;
 use shardctrler::{Gid, N_SHARDS, NO_GROUP};
-use shardkv::{Arrival, Command, Departure, HandOver, Output, ShardKv, Status};
+use shardkv::{Arrival, Command, Departure, Output, ShardKv, Status, TransferId};
 
 use crate::{A, B, C, append, config, data, get, group_after, shard_3_at, transfer, value_in};
 
@@ -40,8 +40,8 @@ fn status(group: &ShardKv, shard: usize) -> String {
 }
 
 /// Describes the outgoing transfers, with the value of each shard's key.
-fn departures(group: &ShardKv) -> Vec<(HandOver, String)> {
-    let describe = |(&id, departure): (&HandOver, &Departure)| match departure {
+fn departures(group: &ShardKv) -> Vec<(TransferId, String)> {
+    let describe = |(&id, departure): (&TransferId, &Departure)| match departure {
         Departure::Ready(data) => (id, format!("Ready({})", value_in(data, id.shard))),
         other => (id, format!("{other:?}")),
     };
@@ -291,7 +291,7 @@ fn a_snapshot_is_appended() {
 fn a_snapshot_replaces_the_whole_state() {
     println!("input: a snapshot of a shard that has left and is returning, at a lagging server");
     let (saved, mut group) = (first_owner_after(&[A, B, A]), first_owner_after(&[B]));
-    group.departures.insert(HandOver { shard: 0, num: 2 }, Departure::Expected);
+    group.departures.insert(TransferId { shard: 0, num: 2 }, Departure::Expected);
     let mut bytes = Vec::new();
     saved.snapshot(&mut bytes);
     let result = group.restore(&mut Decoder::new(&bytes)).map_err(|error| error.to_string());

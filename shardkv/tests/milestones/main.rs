@@ -10,7 +10,7 @@ mod tasks;
 
 use kvraft::{StateMachine, kv, session::Request};
 use shardctrler::{Config, ConfigNum, Gid, N_SHARDS, NO_GROUP};
-use shardkv::{Command, HandOver, Shard, ShardKv};
+use shardkv::{Command, Shard, ShardKv, TransferId};
 
 const A: Gid = 100;
 const B: Gid = 101;
@@ -31,8 +31,8 @@ fn shard_3_at(num: ConfigNum, gid: Gid) -> Config {
 }
 
 /// Returns the transfer of shard 3 in configuration `num`.
-fn transfer(num: ConfigNum) -> HandOver {
-    HandOver { shard: 3, num }
+fn transfer(num: ConfigNum) -> TransferId {
+    TransferId { shard: 3, num }
 }
 
 /// Returns a client's Append to the key of a shard.

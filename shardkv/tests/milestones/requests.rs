@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use kvraft::NotLeader;
 use shardkv::{
-    Clerk, Command, Output, Refusal, SHARD, Shard, ShardKvServer, ShardKvService, answer_of_group,
-    reply_from_output,
+    Clerk, Command, Output, SHARD, Shard, ShardKvError, ShardKvServer, ShardKvService,
+    answer_of_group, reply_from_output,
 };
 use tarpc::context;
 use tokio::time::timeout;
@@ -24,8 +24,8 @@ fn a_reply_holds_for_the_group_or_for_one_server() {
     for (reply, expected) in [
         (Ok("x".to_owned()), Some(Ok("x".to_owned()))),
         (Ok(String::new()), Some(Ok(String::new()))),
-        (Err(Refusal::WrongGroup), Some(Err("WrongGroup"))),
-        (Err(Refusal::WrongLeader), None),
+        (Err(ShardKvError::WrongGroup), Some(Err("WrongGroup"))),
+        (Err(ShardKvError::WrongLeader), None),
     ] {
         println!("input: {reply:?}");
         let answer = answer_of_group(reply).map(|it| it.map_err(|_| "WrongGroup"));
@@ -39,8 +39,8 @@ fn a_reply_holds_for_the_group_or_for_one_server() {
 fn an_output_becomes_a_reply() {
     for (output, expected) in [
         (Ok(Output::Answer(Some("x".into()))), Ok("x".to_owned())),
-        (Ok(Output::WrongGroup), Err(Refusal::WrongGroup)),
-        (Err(NotLeader), Err(Refusal::WrongLeader)),
+        (Ok(Output::WrongGroup), Err(ShardKvError::WrongGroup)),
+        (Err(NotLeader), Err(ShardKvError::WrongLeader)),
     ] {
         println!("input: {output:?}");
         assert_eq!(reply_from_output(output), expected, "the reply");

@@ -1,6 +1,6 @@
 //! Tests of a leader's background tasks. The steps are written as in `pull(configuration, shard)`.
 
-use shardkv::{Arrival, HandOver};
+use shardkv::{Arrival, TransferId};
 
 use crate::{A, B, fakes::Fakes, shard_3_at, transfer};
 
@@ -87,7 +87,7 @@ async fn a_dead_source_delays_only_its_own_shards() {
     let fakes = await_shard_3(false, &[]).await;
     for shard in [1, 5] {
         let arrival = Arrival { from: vec!["nobody".into()], installed: false };
-        fakes.state().arrivals.insert(HandOver { shard, num: 2 }, arrival);
+        fakes.state().arrivals.insert(TransferId { shard, num: 2 }, arrival);
     }
     assert_eq!(first_steps(&fakes, 2).await, STEPS[..2], "the first steps that succeed");
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use kvraft::{StateMachine, kv, session::Request};
 use shardctrler::{Config, Gid, N_SHARDS};
-use shardkv::{Command, Departure, HandOver, Output, SHARD, ShardKv, Status};
+use shardkv::{Command, Departure, Output, SHARD, ShardKv, Status, TransferId};
 
 /// Returns configuration `num`, in which `shards` lists the owner of each shard.
 pub(crate) fn config(num: u64, shards: [Gid; N_SHARDS]) -> Config {
@@ -33,7 +33,7 @@ pub(crate) fn get(group: &mut ShardKv, key: &str) -> Option<String> {
 }
 
 /// Returns what a server of the group would reply to `pull`.
-pub(crate) fn pull_reply(group: &ShardKv, id: HandOver) -> Option<Bytes> {
+pub(crate) fn pull_reply(group: &ShardKv, id: TransferId) -> Option<Bytes> {
     match group.departures.get(&id)? {
         Departure::Ready(contents) => {
             Some(SHARD.encode(&**contents).expect("a shard can be encoded").into())

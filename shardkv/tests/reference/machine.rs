@@ -2,7 +2,7 @@
 
 use kvraft::StateMachine;
 use labgob::Decoder;
-use shardkv::{Command, HandOver, Output, ShardKv, Status};
+use shardkv::{Command, Output, ShardKv, Status, TransferId};
 
 use crate::groups::{KEYS, append_command, config, get, pull_reply, serves};
 
@@ -27,11 +27,11 @@ fn reconfigure(groups: [&mut ShardKv; 2], num: u64, gid: u64) {
 }
 
 /// Returns the ID of the transfer of shard 0 in configuration `num`.
-fn transfer_id(num: u64) -> HandOver {
-    HandOver { shard: 0, num }
+fn transfer_id(num: u64) -> TransferId {
+    TransferId { shard: 0, num }
 }
 
-fn pull_and_install_shard(to: &mut ShardKv, from: &ShardKv, id: HandOver) {
+fn pull_and_install_shard(to: &mut ShardKv, from: &ShardKv, id: TransferId) {
     let contents = pull_reply(from, id).expect("the source has the shard");
     to.apply(Command::Install { id, contents });
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use kvraft::StateMachine;
 use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 use shardctrler::{Config, N_SHARDS};
-use shardkv::{Command, HandOver, Output, ShardKv, Status};
+use shardkv::{Command, Output, ShardKv, Status, TransferId};
 
 use crate::groups::{KEYS, append_command, config, get, pull_reply, serves};
 
@@ -76,14 +76,14 @@ impl SimulatedCluster {
 
     /// Performs the next step of a random transfer to group `destination`.
     fn advance_random_transfer(&mut self, destination: usize) {
-        let ids: Vec<HandOver> = self.groups[destination].arrivals.keys().copied().collect();
+        let ids: Vec<TransferId> = self.groups[destination].arrivals.keys().copied().collect();
         if let Some(&id) = ids.choose(&mut self.rng) {
             self.perform_transfer_step(destination, id);
         }
     }
 
     /// Performs the next step of a transfer, if the source is ready for it.
-    fn perform_transfer_step(&mut self, destination: usize, id: HandOver) {
+    fn perform_transfer_step(&mut self, destination: usize, id: TransferId) {
         let arrival = self.groups[destination].arrivals[&id].clone();
         let source =
             (0..GROUP_COUNT).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
@@ -147,7 +147,7 @@ impl SimulatedCluster {
         for _ in 0..STEPS_PER_WALK {
             for group in 0..GROUP_COUNT {
                 self.apply_next_config(group);
-                let ids: Vec<HandOver> = self.groups[group].arrivals.keys().copied().collect();
+                let ids: Vec<TransferId> = self.groups[group].arrivals.keys().copied().collect();
                 ids.into_iter().for_each(|id| self.perform_transfer_step(group, id));
             }
         }

@@ -611,7 +611,7 @@ if next.num == 1 && self.config.num == 0 {
             ),
         ],
         revises: &[function("machine.rs", "serve")],
-        given: &["Shared::is_leader", "Replica::config_num", "Replica::submit", "Clerk::query"],
+        given: &["Shared::is_leader", "Shared::replica", "config_num", "Clerk::query"],
     },
     Guide {
         step: "4B",
@@ -644,7 +644,7 @@ if let Some(arrival) = self.arrivals.get_mut(&id) {
             "Arrival",
             "Departure::Ready",
             "Command::Install",
-            "Replica::arrivals",
+            "Shared::replica",
             "Rsm::inspect",
             "EndpointCache::group",
             "Group::ask_all",

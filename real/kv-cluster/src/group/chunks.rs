@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use labgob::{DecodeError, Decoder, Tag};
 use serde::{Deserialize, Serialize};
-use shardkv::{HandOver, SHARD};
+use shardkv::{SHARD, TransferId};
 
 use super::{
     Shard,
@@ -25,7 +25,7 @@ const INCOMPLETE_SHARDS_TAG: Tag = Tag::new("shardkv parts");
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Chunk {
     /// The source group's ID for the transfer. Chunks of different transfers must not be mixed.
-    of: HandOver,
+    of: TransferId,
     /// The number of this chunk. The first is 0, but the numbers are not consecutive.
     number: u64,
     /// The number of the next chunk, or `None` if this is the last.
@@ -36,7 +36,7 @@ pub struct Chunk {
 impl Chunk {
     /// Encodes the chunk with this number. Returns `None` if the shard is small enough to be sent
     /// in one message.
-    pub(super) fn encode(of: HandOver, shard: &Shard, number: u64) -> Option<Bytes> {
+    pub(super) fn encode(of: TransferId, shard: &Shard, number: u64) -> Option<Bytes> {
         let (contents, next) = select_chunk(shard, number);
         if number == 0 && next.is_none() {
             return None;
@@ -61,7 +61,7 @@ pub fn next_piece(contents: &[u8]) -> Result<Option<u64>, DecodeError> {
 /// The chunks of one shard that have arrived so far, and the number of the next.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct IncompleteShard {
-    of: HandOver,
+    of: TransferId,
     next: u64,
     contents: Shard,
 }
@@ -69,7 +69,7 @@ struct IncompleteShard {
 /// The transport that sends large shards in chunks. It holds the shards of which only some chunks
 /// have arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChunkedTransport(BTreeMap<HandOver, IncompleteShard>);
+pub struct ChunkedTransport(BTreeMap<TransferId, IncompleteShard>);
 
 impl ChunkedTransport {
     /// Returns the parts of the incomplete shards that have arrived.
@@ -78,31 +78,31 @@ impl ChunkedTransport {
     }
 
     /// Returns the number of the next chunk to request, or `None` if no chunk has arrived yet.
-    pub(super) fn next_chunk(&self, id: HandOver) -> Option<u64> {
+    pub(super) fn next_chunk(&self, id: TransferId) -> Option<u64> {
         self.0.get(&id).filter(|shard| shard.of == id).map(|shard| shard.next)
     }
 
     /// Returns whether `chunk` is the next one after the chunks that have arrived, or is the first
     /// chunk of a new series.
-    fn is_expected_chunk(&self, id: HandOver, chunk: &Chunk) -> bool {
+    fn is_expected_chunk(&self, id: TransferId, chunk: &Chunk) -> bool {
         let incomplete = self.0.get(&id).filter(|shard| shard.of == chunk.of);
         incomplete.map_or(0, |shard| shard.next) == chunk.number
     }
 
     /// Returns whether `contents` is a whole shard, or the chunk that is needed next.
-    pub(super) fn expects(&self, id: HandOver, contents: &[u8]) -> bool {
+    pub(super) fn expects(&self, id: TransferId, contents: &[u8]) -> bool {
         CHUNK_TAG.decode(contents).ok().is_none_or(|chunk| self.is_expected_chunk(id, &chunk))
     }
 
     /// Encodes the first chunk of a large shard, or all of a small one.
-    pub(super) fn encode(id: HandOver, shard: &Shard) -> Bytes {
+    pub(super) fn encode(id: TransferId, shard: &Shard) -> Bytes {
         Chunk::encode(id, shard, 0)
             .unwrap_or_else(|| SHARD.encode(shard).expect("a shard can be encoded").into())
     }
 
     /// Adds the received data, and returns the shard if it is complete now. Ignores a chunk that is
     /// a duplicate or out of order.
-    pub(super) fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
+    pub(super) fn receive(&mut self, id: TransferId, contents: &[u8]) -> Option<Shard> {
         let Ok(chunk) = CHUNK_TAG.decode::<Chunk>(contents) else {
             self.0.remove(&id);
             return Some(SHARD.decode(contents).expect("the source group sent an encoded shard"));

@@ -9,7 +9,7 @@ use kvraft::clerk::Group;
 use labrpc::End;
 use server_process::status;
 use shardctrler::Config;
-use shardkv::HandOver;
+use shardkv::TransferId;
 use tarpc::context;
 
 use super::{
@@ -47,14 +47,14 @@ pub async fn delete_leftover_shards(server: GroupServer, directory: Directory) {
 }
 
 /// Returns the outgoing transfers whose data the group holds.
-fn ready_departures(group: &ShardKv) -> Vec<HandOver> {
+fn ready_departures(group: &ShardKv) -> Vec<TransferId> {
     let ready = group.departures.iter().filter(|(_, shard)| matches!(shard, Departure::Ready(_)));
     ready.map(|(id, _)| *id).collect()
 }
 
 /// Returns whether the shard of transfer `id` has reached its owner in `config`, by this transfer
 /// or a later one. The transfers of a shard happen in order, so no earlier copy is needed then.
-async fn has_reached_owner(id: HandOver, config: &Config, directory: &Directory) -> bool {
+async fn has_reached_owner(id: TransferId, config: &Config, directory: &Directory) -> bool {
     let Some(addresses) = config.servers_of(id.shard) else { return false };
     let ends: Vec<End> = addresses.iter().map(|address| directory.end(address)).collect();
     // Another group may have taken over these addresses, and it does not await the shard either.
@@ -66,7 +66,7 @@ async fn has_reached_owner(id: HandOver, config: &Config, directory: &Directory)
     let mut owner = Group::new(members.collect());
     for num in id.num..=config.num {
         let awaits = |server: TransferServiceClient<TransferEnd>| async move {
-            Ok(server.awaits(context::current(), HandOver { num, ..id }).await?.ok())
+            Ok(server.awaits(context::current(), TransferId { num, ..id }).await?.ok())
         };
         let mut answer = None;
         for _ in 0..ROUNDS_MAX {
@@ -116,11 +116,11 @@ mod tests {
                 });
             let end = local_end(Arc::new(Server::new().with(owner.service()).with(status)));
             let directory = Directory::with(Arc::new(move |_| end.clone()));
-            has_reached_owner(HandOver { shard: 0, num: 1 }, &config, &directory).await
+            has_reached_owner(TransferId { shard: 0, num: 1 }, &config, &directory).await
         };
         assert!(!is_confirmed_by(OWN).await, "the shard is still on its way");
         let contents = SHARD.encode(&Shard::default()).expect("a shard").into();
-        let install = Command::Install { id: HandOver { shard: 0, num: 2 }, contents };
+        let install = Command::Install { id: TransferId { shard: 0, num: 2 }, contents };
         owner.server().rsm().submit(install).await.expect("the server is the leader");
         assert!(is_confirmed_by(OWN).await);
         assert!(!is_confirmed_by(OTHER).await, "another group answers at the owner's address");

@@ -8,7 +8,7 @@ use kvraft_durable::{Call, DurableMachine, Growth};
 use labgob::{DecodeError, Decoder, Tag};
 use serde::{Deserialize, Serialize};
 use shardctrler::{Config, Gid};
-use shardkv::{GROUP_STATE_TAG, HandOver, Output, Status, key2shard};
+use shardkv::{GROUP_STATE_TAG, Output, Status, TransferId, key2shard};
 
 use super::{ChunkedTransport, Departure, Shard, ShardKv};
 
@@ -22,14 +22,14 @@ pub enum Command {
     /// Stores the data of an arriving shard.
     Install {
         /// The transfer that the data belongs to.
-        id: HandOver,
+        id: TransferId,
         /// An encoded shard, or one chunk of it.
         contents: Bytes,
     },
     /// Deletes the data of a departing shard.
-    Delete(HandOver),
+    Delete(TransferId),
     /// Completes the transfer of an arrived shard.
-    Settle(HandOver),
+    Settle(TransferId),
 }
 
 /// The replicated state of a real group.
@@ -51,7 +51,7 @@ impl GroupMachine {
     }
 
     /// Returns whether the group is waiting for the data of this transfer.
-    pub(super) fn awaits(&self, id: HandOver) -> bool {
+    pub(super) fn awaits(&self, id: TransferId) -> bool {
         self.lab.arrivals.get(&id).is_some_and(|arrival| !arrival.installed)
     }
 
@@ -194,7 +194,7 @@ mod tests {
         let bytes = group.bytes();
         reconfigure(&mut group, 2, 2);
         assert!(group.bytes() == bytes && bytes > Some(0));
-        group.apply(Command::Delete(HandOver { shard: key2shard("k"), num: 2 }));
+        group.apply(Command::Delete(TransferId { shard: key2shard("k"), num: 2 }));
         assert_eq!(group.bytes(), Some(0));
     }
 

@@ -18,7 +18,7 @@ use tarpc::context;
 use tokio::sync::watch;
 
 use server_process::registration::{Application, RegistryEnd, RegistryServiceClient};
-use shardkv::HandOver;
+use shardkv::TransferId;
 
 use super::{GroupServer, controller::checked_controller};
 
@@ -77,7 +77,7 @@ impl Registration {
         // A server that sees no data may only be behind. Once a command that it has submitted is
         // applied, so is every earlier entry, and the group really has none. The command deletes a
         // transfer of configuration 0, which has no transfers, so it changes nothing.
-        let no_op = super::Command::Delete(HandOver { shard: 0, num: 0 });
+        let no_op = super::Command::Delete(TransferId { shard: 0, num: 0 });
         while !has_data() && server.rsm().submit(no_op.clone()).await.is_err() {
             tokio::time::sleep(ROUND_PAUSE).await;
         }

@@ -11,7 +11,9 @@ use labrpc_tcp::lenient_end;
 use raft::Raft;
 use raft_durable::DurableRaft;
 use shardctrler::ConfigNum;
-use shardkv::{Arrival, HandOver, Output, Place, Refusal, Replica, Shared, reply_from_output};
+use shardkv::{
+    Arrival, GroupReplica, Output, Place, ShardKvError, Shared, TransferId, reply_from_output,
+};
 use tarpc::{context::Context, server::Serve};
 
 use super::{Chunk, ChunkedTransport, Command, GroupMachine, Shard, ShardKv, source::Source};
@@ -20,11 +22,11 @@ use super::{Chunk, ChunkedTransport, Command, GroupMachine, Shard, ShardKv, sour
 #[tarpc::service]
 pub trait ShardKvService {
     /// Executes a clerk's command.
-    async fn submit(request: Request<crate::Command>) -> Result<String, Refusal>;
+    async fn submit(request: Request<crate::Command>) -> Result<String, ShardKvError>;
     /// Returns a departing shard, or its first chunk if it is large.
-    async fn pull(id: HandOver) -> Result<Bytes, Refusal>;
+    async fn pull(id: TransferId) -> Result<Bytes, ShardKvError>;
     /// Deletes the source's copy of a shard that the destination has committed.
-    async fn delete(id: HandOver) -> Result<(), Refusal>;
+    async fn delete(id: TransferId) -> Result<(), ShardKvError>;
 }
 
 /// An endpoint for calling one server.
@@ -35,7 +37,7 @@ pub type ServerEnd = ClientEnd<ShardKvServiceRequest, ShardKvServiceResponse>;
 pub trait ShardPieceService {
     /// Returns one chunk of a departing shard. Any server of the group may answer, because the data
     /// is frozen and all servers divide it into the same chunks.
-    async fn piece(id: HandOver, number: u64) -> Result<Bytes, Refusal>;
+    async fn piece(id: TransferId, number: u64) -> Result<Bytes, ShardKvError>;
 }
 
 /// An endpoint for requesting chunks from one server.
@@ -97,30 +99,34 @@ impl GroupServer {
     }
 
     /// Returns the frozen data of a departing shard, if this server has it.
-    fn departing_shard(&self, id: HandOver) -> Result<Arc<Shard>, Refusal> {
+    fn departing_shard(&self, id: TransferId) -> Result<Arc<Shard>, ShardKvError> {
         self.lab.check_config_reached(id.num)?;
-        self.inspect(|group| group.departing_shard(id)).ok_or(Refusal::NotReady)
+        self.inspect(|group| group.departing_shard(id)).ok_or(ShardKvError::NotReady)
     }
 }
 
 impl ShardKvService for GroupServer {
-    async fn submit(self, _: Context, request: Request<crate::Command>) -> Result<String, Refusal> {
+    async fn submit(
+        self,
+        _: Context,
+        request: Request<crate::Command>,
+    ) -> Result<String, ShardKvError> {
         self.lab.check_caught_up()?;
         reply_from_output(self.rsm.submit(Command::Client(request)).await)
     }
 
-    async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
+    async fn pull(self, _: Context, id: TransferId) -> Result<Bytes, ShardKvError> {
         Ok(ChunkedTransport::encode(id, &*self.departing_shard(id)?))
     }
 
-    async fn delete(self, _: Context, id: HandOver) -> Result<(), Refusal> {
-        self.rsm.submit(Command::Delete(id)).await.map(drop).map_err(|_| Refusal::WrongLeader)
+    async fn delete(self, _: Context, id: TransferId) -> Result<(), ShardKvError> {
+        self.rsm.submit(Command::Delete(id)).await.map(drop).map_err(|_| ShardKvError::WrongLeader)
     }
 }
 
 impl ShardPieceService for GroupServer {
-    async fn piece(self, _: Context, id: HandOver, number: u64) -> Result<Bytes, Refusal> {
-        Chunk::encode(id, &*self.departing_shard(id)?, number).ok_or(Refusal::NotReady)
+    async fn piece(self, _: Context, id: TransferId, number: u64) -> Result<Bytes, ShardKvError> {
+        Chunk::encode(id, &*self.departing_shard(id)?, number).ok_or(ShardKvError::NotReady)
     }
 }
 
@@ -132,7 +138,7 @@ pub(crate) fn real_client(server: &End) -> ShardKvServiceClient<ServerEnd> {
 /// The durable state machine, as the lab's tasks see it.
 struct DurableReplica(DurableRsm<GroupMachine>);
 
-impl Replica for DurableReplica {
+impl GroupReplica for DurableReplica {
     fn raft(&self) -> &Raft {
         self.0.raft().lab()
     }
@@ -141,7 +147,7 @@ impl Replica for DurableReplica {
         self.0.inspect(|group| group.lab.config.num)
     }
 
-    fn arrivals(&self) -> BTreeMap<HandOver, Arrival> {
+    fn arrivals(&self) -> BTreeMap<TransferId, Arrival> {
         self.0.inspect(|group| group.lab.arrivals.clone())
     }
 

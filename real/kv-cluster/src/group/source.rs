@@ -7,7 +7,7 @@ use kvraft::{kv, session::Request};
 use kvraft_durable::DurableRsm;
 use labrpc::{End, Server, Service};
 use labrpc_tcp::local_end;
-use shardkv::{HandOver, Refusal, ShardKvService};
+use shardkv::{ShardKvError, ShardKvService, TransferId};
 use tarpc::{context::Context, server::Serve};
 
 use super::{GroupMachine, ShardPieceServiceClient, next_piece, real_client};
@@ -32,13 +32,13 @@ impl Source {
 }
 
 impl ShardKvService for Source {
-    async fn submit(self, _: Context, _: Request<kv::Command>) -> Result<String, Refusal> {
+    async fn submit(self, _: Context, _: Request<kv::Command>) -> Result<String, ShardKvError> {
         unreachable!("the tasks send no client's request")
     }
 
     /// Asks for the next chunk, or else for the start of the shard. Data that cannot be decoded
     /// counts as a refusal, because in the log it would stop every server.
-    async fn pull(self, context: Context, id: HandOver) -> Result<Bytes, Refusal> {
+    async fn pull(self, context: Context, id: TransferId) -> Result<Bytes, ShardKvError> {
         let reply = match self.destination.inspect(|group| group.incomplete.next_chunk(id)) {
             Some(number) => {
                 let client = ShardPieceServiceClient::from(self.server.client());
@@ -46,15 +46,15 @@ impl ShardKvService for Source {
             }
             None => real_client(&self.server).pull(context, id).await,
         };
-        let contents = reply.unwrap_or(Err(Refusal::NotReady))?;
+        let contents = reply.unwrap_or(Err(ShardKvError::NotReady))?;
         if let Err(error) = next_piece(&contents) {
             tracing::warn!("cannot decode the data of shard {}: {error}", id.shard);
-            return Err(Refusal::NotReady);
+            return Err(ShardKvError::NotReady);
         }
         Ok(contents)
     }
 
-    async fn delete(self, context: Context, id: HandOver) -> Result<(), Refusal> {
-        real_client(&self.server).delete(context, id).await.unwrap_or(Err(Refusal::NotReady))
+    async fn delete(self, context: Context, id: TransferId) -> Result<(), ShardKvError> {
+        real_client(&self.server).delete(context, id).await.unwrap_or(Err(ShardKvError::NotReady))
     }
 }

@@ -14,7 +14,7 @@ use tarpc::{context::Context, server::Serve};
 use tokio::time::Instant;
 
 use shardctrler::Config;
-use shardkv::{HandOver, Refusal};
+use shardkv::{ShardKvError, TransferId};
 
 use super::{ChunkedTransport, Command, Departure, GroupMachine, GroupServer, next_piece};
 
@@ -25,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {
     /// The shard, and the configuration that moves it.
-    pub id: HandOver,
+    pub id: TransferId,
     /// True if the group has the data and must hand it over, and false if it is waiting for the
     /// data.
     pub leaves: bool,
@@ -41,20 +41,20 @@ pub trait TransferService {
     /// Returns the group's current configuration, or `None` if this server is not the leader.
     async fn config() -> Option<Config>;
     /// Returns whether the group is still waiting for this transfer's data.
-    async fn awaits(id: HandOver) -> Result<bool, Refusal>;
+    async fn awaits(id: TransferId) -> Result<bool, ShardKvError>;
     /// Returns a departing shard, or its first chunk if it is large. Returns `None` if the data has
     /// been deleted because the destination committed it.
-    async fn contents(id: HandOver) -> Result<Option<Bytes>, Refusal>;
+    async fn contents(id: TransferId) -> Result<Option<Bytes>, ShardKvError>;
     /// Installs an arriving shard, or its next chunk. The caller supplies the data in place of a
     /// source group that is permanently lost.
-    async fn bring(id: HandOver, contents: Bytes) -> Result<(), Refusal>;
+    async fn bring(id: TransferId, contents: Bytes) -> Result<(), ShardKvError>;
 }
 
 /// An endpoint for calling one server's [`TransferService`].
 pub type TransferEnd = ClientEnd<TransferServiceRequest, TransferServiceResponse>;
 
 /// The time at which each transfer was first seen. The `bool` is true for an outgoing transfer.
-type TransferFirstSeenTimes = BTreeMap<(HandOver, bool), Instant>;
+type TransferFirstSeenTimes = BTreeMap<(TransferId, bool), Instant>;
 
 /// One server's implementation of [`TransferService`].
 #[derive(Clone)]
@@ -114,24 +114,24 @@ impl Transfers {
     /// configuration.
     async fn read_state_for_transfer<T>(
         &self,
-        id: HandOver,
+        id: TransferId,
         ask: impl FnOnce(&GroupMachine) -> T,
-    ) -> Result<T, Refusal> {
+    ) -> Result<T, ShardKvError> {
         // Configuration 0 has no transfers, so this command is a no-op that goes through the log.
-        let barrier = Command::Delete(HandOver { num: 0, ..id });
+        let barrier = Command::Delete(TransferId { num: 0, ..id });
         self.submit(barrier).await?;
         let knows = |group: &GroupMachine| (group.lab.config.num >= id.num).then(|| ask(group));
-        self.server.rsm().inspect(knows).ok_or(Refusal::NotReady)
+        self.server.rsm().inspect(knows).ok_or(ShardKvError::NotReady)
     }
 
-    async fn submit(&self, command: Command) -> Result<(), Refusal> {
-        self.server.rsm().submit(command).await.map(drop).map_err(|_| Refusal::WrongLeader)
+    async fn submit(&self, command: Command) -> Result<(), ShardKvError> {
+        self.server.rsm().submit(command).await.map(drop).map_err(|_| ShardKvError::WrongLeader)
     }
 }
 
 impl TransferService for Transfers {
     async fn transfers(self, _: Context) -> Vec<Transfer> {
-        let transfer = |((id, leaves), since): ((HandOver, bool), Instant)| Transfer {
+        let transfer = |((id, leaves), since): ((TransferId, bool), Instant)| Transfer {
             id,
             leaves,
             seconds: since.elapsed().as_secs(),
@@ -144,30 +144,30 @@ impl TransferService for Transfers {
         if let Some(config) = rsm.read(|group| group.lab.config.clone()).await {
             return Some(config);
         }
-        let first = HandOver { shard: 0, num: 0 };
+        let first = TransferId { shard: 0, num: 0 };
         self.read_state_for_transfer(first, |group| group.lab.config.clone()).await.ok()
     }
 
-    async fn awaits(self, _: Context, id: HandOver) -> Result<bool, Refusal> {
+    async fn awaits(self, _: Context, id: TransferId) -> Result<bool, ShardKvError> {
         self.read_state_for_transfer(id, |group| group.awaits(id)).await
     }
 
-    async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
+    async fn contents(self, _: Context, id: TransferId) -> Result<Option<Bytes>, ShardKvError> {
         let contents = match self
             .read_state_for_transfer(id, |group| group.lab.departures.get(&id).cloned())
             .await?
         {
             // This group has not yet received the data from the shard's previous owner.
-            Some(Departure::Expected) => return Err(Refusal::NotReady),
+            Some(Departure::Expected) => return Err(ShardKvError::NotReady),
             Some(Departure::Ready(contents)) => contents,
             None => return Ok(None),
         };
         Ok(Some(ChunkedTransport::encode(id, &contents)))
     }
 
-    async fn bring(self, _: Context, id: HandOver, contents: Bytes) -> Result<(), Refusal> {
+    async fn bring(self, _: Context, id: TransferId, contents: Bytes) -> Result<(), ShardKvError> {
         // Validate the data here, because invalid data in the log would crash every server.
-        let next = next_piece(&contents).map_err(|_| Refusal::NotReady)?;
+        let next = next_piece(&contents).map_err(|_| ShardKvError::NotReady)?;
         // Run one call at a time, because a caller that times out sends the data again while the
         // first attempt may still be replicating.
         let _guard = self.bring_lock.lock().await;
@@ -248,8 +248,11 @@ pub(crate) mod tests {
     /// A partitioned server's state may be stale, so it must not answer.
     #[tokio::test(start_paused = true)]
     async fn only_a_leader_reports_the_state_of_a_transfer() {
-        let id = HandOver { shard: 0, num: 0 };
-        assert_eq!(start_isolated_server(3).awaits(current(), id).await, Err(Refusal::WrongLeader));
+        let id = TransferId { shard: 0, num: 0 };
+        assert_eq!(
+            start_isolated_server(3).awaits(current(), id).await,
+            Err(ShardKvError::WrongLeader)
+        );
     }
 
     /// A group that is behind must not make `kvctl` give up a shard as lost, and must not accept
@@ -258,14 +261,15 @@ pub(crate) mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_shard_that_has_not_arrived_is_not_reported_as_lost() {
         let group = leader().await;
-        let (arrival, departure) = (HandOver { shard: 0, num: 2 }, HandOver { shard: 0, num: 3 });
+        let (arrival, departure) =
+            (TransferId { shard: 0, num: 2 }, TransferId { shard: 0, num: 3 });
         let contents: Bytes = SHARD.encode(&Shard::default()).expect("a shard").into();
         reconfigure(&group, 1, OTHER).await.expect("the server is the leader");
         let early = group.clone().bring(current(), arrival, contents.clone()).await;
-        assert_eq!(early, Err(Refusal::NotReady), "the group has not reached configuration 2");
+        assert_eq!(early, Err(ShardKvError::NotReady), "the group has not reached configuration 2");
         reconfigure(&group, 2, OWN).await.expect("the server is the leader");
         reconfigure(&group, 3, OTHER).await.expect("the server is the leader");
-        assert_eq!(group.clone().contents(current(), departure).await, Err(Refusal::NotReady));
+        assert_eq!(group.clone().contents(current(), departure).await, Err(ShardKvError::NotReady));
         assert_eq!(group.clone().awaits(current(), arrival).await, Ok(true));
         tokio::time::sleep(Duration::from_secs(5)).await;
         let known = group.clone().transfers(current()).await;
@@ -275,7 +279,7 @@ pub(crate) mod tests {
             known.len() == 10 && known.iter().all(is_right),
             "only arrivals should be listed: {known:?}"
         );
-        let other = HandOver { shard: 1, num: 2 };
+        let other = TransferId { shard: 1, num: 2 };
         let install = Command::Install { id: other, contents: contents.clone() };
         group.server.rsm().submit(install).await.expect("the server is the leader");
         assert_eq!(
@@ -289,7 +293,7 @@ pub(crate) mod tests {
             "an installed shard is still listed: {known:?}"
         );
         let garbage = group.clone().bring(current(), arrival, "no shard".into()).await;
-        assert_eq!(garbage, Err(Refusal::NotReady), "invalid data must not reach the log");
+        assert_eq!(garbage, Err(ShardKvError::NotReady), "invalid data must not reach the log");
         group
             .clone()
             .bring(current(), arrival, contents.clone())

@@ -7,7 +7,7 @@ use kv_cluster::group::{
 };
 use kvraft::clerk::{Group, ROUND_PAUSE};
 use shardctrler::{ConfigNum, Gid, N_SHARDS};
-use shardkv::{HandOver, Refusal, SHARD};
+use shardkv::{SHARD, ShardKvError, TransferId};
 use tarpc::{client::RpcError, context};
 
 use crate::history::{ConfigCache, OwnershipPeriod};
@@ -34,7 +34,7 @@ pub(crate) async fn recover_shards(
             ownership = history.last_owner_before(shard, since).await;
         }
         let (Some(destination), Some(ownership)) = (destination, ownership) else { continue };
-        let wanted = HandOver { shard, num: destination.since };
+        let wanted = TransferId { shard, num: destination.since };
         let destinations = GroupClient::for_owner(history, directory, destination).await;
         if !destinations.is_waiting_for_shard(wanted).await {
             continue;
@@ -47,7 +47,7 @@ pub(crate) async fn recover_shards(
             }
             Some(previous) => {
                 let sources = GroupClient::for_owner(history, directory, previous).await;
-                let given = HandOver { shard, num: ownership.since };
+                let given = TransferId { shard, num: ownership.since };
                 if destinations.move_shard_from(wanted, &sources, given).await {
                     format!("shard {shard} was recovered from group {}", previous.gid)
                 } else {
@@ -68,7 +68,7 @@ pub(crate) async fn is_lost(
     history: &mut ConfigCache,
     directory: &Directory,
     source: OwnershipPeriod,
-    id: HandOver,
+    id: TransferId,
 ) -> bool {
     let contents = async |server: TransferServiceClient<TransferEnd>| {
         Ok(server.contents(context::current(), id).await?.ok())
@@ -85,7 +85,7 @@ pub(crate) async fn is_lost(
 }
 
 /// Completes transfer `id` with an empty shard.
-pub(crate) async fn start_empty(history: &mut ConfigCache, directory: &Directory, id: HandOver) {
+pub(crate) async fn start_empty(history: &mut ConfigCache, directory: &Directory, id: TransferId) {
     let destination = GroupClient::for_destination(history, directory, id).await;
     destination.send_shard_data(id, encoded_empty_shard()).await;
 }
@@ -129,14 +129,14 @@ impl GroupClient {
     async fn for_destination(
         history: &mut ConfigCache,
         directory: &Directory,
-        id: HandOver,
+        id: TransferId,
     ) -> GroupClient {
         let gid = history.fetch_config(id.num).await.shards[id.shard];
         GroupClient::for_owner(history, directory, OwnershipPeriod { gid, since: id.num }).await
     }
 
     /// Returns whether this group is still waiting for the transfer's data.
-    async fn is_waiting_for_shard(&self, id: HandOver) -> bool {
+    async fn is_waiting_for_shard(&self, id: TransferId) -> bool {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.awaits(context::current(), id).await
         };
@@ -148,9 +148,9 @@ impl GroupClient {
     /// Returns false if `sources` no longer has the shard.
     async fn move_shard_from(
         &self,
-        wanted: HandOver,
+        wanted: TransferId,
         sources: &GroupClient,
-        given: HandOver,
+        given: TransferId,
     ) -> bool {
         let first = async |server: TransferServiceClient<TransferEnd>| {
             server.contents(context::current(), given).await
@@ -172,7 +172,7 @@ impl GroupClient {
     }
 
     /// Sends this group the data of an arriving shard, or one chunk of that data.
-    async fn send_shard_data(&self, id: HandOver, contents: Bytes) {
+    async fn send_shard_data(&self, id: TransferId, contents: Bytes) {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.bring(context::current(), id, contents.clone()).await
         };
@@ -180,7 +180,7 @@ impl GroupClient {
     }
 
     /// Makes the group delete its copy of the shard of transfer `id`.
-    async fn delete_transferred_shard(&self, id: HandOver) {
+    async fn delete_transferred_shard(&self, id: TransferId) {
         let ask = async |server: ShardKvServiceClient<ServerEnd>| {
             server.delete(context::current(), id).await
         };
@@ -191,7 +191,7 @@ impl GroupClient {
 /// Calls `ask` on the servers until one of them answers without a refusal, and returns that answer.
 async fn retry_until_accepted<E: Clone, T>(
     servers: &Group<E>,
-    ask: impl AsyncFn(E) -> Result<Result<T, Refusal>, RpcError>,
+    ask: impl AsyncFn(E) -> Result<Result<T, ShardKvError>, RpcError>,
 ) -> T {
     let (mut servers, ask) = (servers.clone(), &ask);
     loop {

@@ -8,7 +8,7 @@ use labrpc::End;
 use serde::Serialize;
 use server_process::status;
 use shardctrler::{Config, Gid, N_SHARDS, NO_GROUP};
-use shardkv::HandOver;
+use shardkv::TransferId;
 use tarpc::context;
 
 use crate::{history::ConfigCache, probe, recover};
@@ -99,7 +99,7 @@ pub(crate) async fn find_lost_transfer(
     directory: &Directory,
     mut transfers: Vec<Transfer>,
     shard: usize,
-) -> Option<HandOver> {
+) -> Option<TransferId> {
     let first_without_data = |transfers: &[Transfer]| {
         let awaited = transfers.iter().filter(|one| one.id.shard == shard && !one.leaves);
         let first = awaited.map(|one| one.id).min();
@@ -130,7 +130,7 @@ pub(crate) async fn list_transfers(
 }
 
 /// Returns the unfinished transfers, with their ages in seconds.
-fn unfinished_transfer_ages(transfers: &[Transfer]) -> BTreeMap<HandOver, u64> {
+fn unfinished_transfer_ages(transfers: &[Transfer]) -> BTreeMap<TransferId, u64> {
     let mut longest = BTreeMap::new();
     for transfer in transfers {
         let seconds: &mut u64 = longest.entry(transfer.id).or_default();
@@ -145,7 +145,7 @@ async fn group_blocking_transfer(
     history: &mut ConfigCache,
     directory: &Directory,
     leading: &BTreeSet<Gid>,
-    id: HandOver,
+    id: TransferId,
 ) -> (Gid, bool) {
     let destination = history.fetch_config(id.num).await.shards[id.shard];
     let source = history.last_owner_before(id.shard, id.num).await;
