@@ -27,7 +27,7 @@ pub(super) const COPIED_LINES_PERCENT_MIN: usize = 50;
 /// The sources of the MapReduce for real jobs, which was the reference solution in 4f94beab.
 const MAPREDUCE_JOBS_FOLDER: &str = "real/mapreduce-jobs";
 /// The [`hash_line`] of the lines that earlier guided handouts gave away, in hexadecimal. They are
-/// those of Lab 1 in 4f94beab, and those of 8f9fa17e that are not in the workspace.
+/// those of Lab 1 in 4f94beab, and those of 8f9fa17e and 6c22908e that are not in the workspace.
 const FORMER_HANDOUT_LINES: &str = include_str!("former-handout-lines.txt");
 
 /// Like [`line_hashes`], but leaves out the [`FORMER_HANDOUT_LINES`].
