@@ -186,7 +186,7 @@ you may skip the unit tests, and delete the rest, if you prefer another design.
 const BLANK_HANDOUT_INSTRUCTIONS: &str = "
 1. Read the lab page, [TASK_PAGE](TASK_PAGE). It describes the task, its rules, and the interface that the tests use.
 2. Answer the questions in [FOLDER/STRUCTURE.md](FOLDER/STRUCTURE.md) on paper. The design is the harder half of the lab.
-3. Write your solution in `FOLDER/src`. The code there compiles, but does nothing yet. `make next` leads you through the work, one milestone at a time.
+3. Write your solution in `FOLDER/src`. The code there compiles, but has no part of the algorithm. `make next` leads you through the work, one milestone at a time.
 ";
 
 const INTERFACE_FILE_PARAGRAPH: &str = "
