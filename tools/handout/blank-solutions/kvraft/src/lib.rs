@@ -8,6 +8,11 @@
 // Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
 
+use std::sync::{
+    Arc, Mutex,
+    atomic::{AtomicBool, Ordering},
+};
+
 use labrpc::{ClientEnd, End, Service};
 use raft::{Persister, Raft, RaftEnd, ServerId, apply_channel};
 use tarpc::{context::Context, server::Serve};
@@ -28,6 +33,12 @@ pub type Port = ClientEnd<KvServiceRequest, KvServiceResponse>;
 #[derive(Clone)]
 pub struct KvServer {
     raft: Raft,
+    killed: Arc<AtomicBool>,
+    state: Arc<Mutex<State>>,
+}
+
+/// The state that the tasks and the RPC handlers of one server share.
+struct State {
     // Your fields here.
 }
 
@@ -43,7 +54,11 @@ impl KvServer {
         let _ = maxraftstate;
         // Committed commands arrive on `_committed`. One of your tasks must keep reading from it.
         let (apply, _committed) = apply_channel();
-        KvServer { raft: Raft::make(peers, me, persister, apply) }
+        KvServer {
+            raft: Raft::make(peers, me, persister, apply),
+            killed: Arc::new(AtomicBool::new(false)),
+            state: Arc::new(Mutex::new(State {})),
+        }
     }
 
     /// Returns the underlying Raft server.
@@ -60,9 +75,15 @@ impl KvServer {
         labrpc::Server::new().with(service).with(self.raft.service())
     }
 
-    /// Stops the server. Its tasks should end.
+    /// Stops the server. This does not end its tasks, so your loops can check `is_killed`.
     pub fn kill(&self) {
+        self.killed.store(true, Ordering::SeqCst);
         self.raft.kill();
+    }
+
+    /// Returns whether `kill` has been called. It needs no lock.
+    fn is_killed(&self) -> bool {
+        self.killed.load(Ordering::SeqCst)
     }
 }
 

@@ -1,5 +1,7 @@
 //! The key/value server.
 
+use std::sync::{Arc, Mutex};
+
 use labrpc::{ClientEnd, Service};
 use tarpc::{context::Context, server::Serve};
 
@@ -21,16 +23,20 @@ pub trait KvService {
 /// another `Result`, which is `Err` if the request or the reply was lost.
 pub type Stub = KvServiceClient<ClientEnd<KvServiceRequest, KvServiceResponse>>;
 
-/// The server. Clones must be handles to the same server.
+/// The server. Each request is handled by its own clone, and all clones share one `State`.
 #[derive(Clone)]
 pub struct KvServer {
+    state: Arc<Mutex<State>>,
+}
+
+struct State {
     // Your fields here.
 }
 
 impl KvServer {
     /// Starts a server without keys.
     pub fn start() -> KvServer {
-        KvServer {}
+        KvServer { state: Arc::new(Mutex::new(State {})) }
     }
 
     /// Returns the RPC services that this server offers.

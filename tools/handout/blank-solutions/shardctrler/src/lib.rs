@@ -8,7 +8,10 @@
 // Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+};
 
 use labrpc::{ClientEnd, End, Service};
 use raft::{Persister, Raft, RaftEnd, ServerId, apply_channel};
@@ -58,6 +61,11 @@ pub type Port = ClientEnd<CtrlerServiceRequest, CtrlerServiceResponse>;
 #[derive(Clone)]
 pub struct ShardCtrlerServer {
     raft: Raft,
+    state: Arc<Mutex<State>>,
+}
+
+/// The state that the tasks and the RPC handlers of one server share.
+struct State {
     // Your fields here.
 }
 
@@ -65,7 +73,8 @@ pub struct ShardCtrlerServer {
 pub fn start_server(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> ShardCtrlerServer {
     // Committed commands arrive on `_committed`. One of your tasks must keep reading from it.
     let (apply, _committed) = apply_channel();
-    ShardCtrlerServer { raft: Raft::make(peers, me, persister, apply) }
+    let raft = Raft::make(peers, me, persister, apply);
+    ShardCtrlerServer { raft, state: Arc::new(Mutex::new(State {})) }
 }
 
 impl ShardCtrlerServer {

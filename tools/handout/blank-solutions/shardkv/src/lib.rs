@@ -11,7 +11,7 @@
 mod place;
 pub mod trace;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use labrpc::{ClientEnd, End, Service};
 use raft::{Raft, apply_channel};
@@ -44,6 +44,11 @@ pub type Port = ClientEnd<GroupServiceRequest, GroupServiceResponse>;
 #[derive(Clone)]
 pub struct ShardKvServer {
     raft: Raft,
+    state: Arc<Mutex<State>>,
+}
+
+/// The state that the tasks and the RPC handlers of one server share.
+struct State {
     // Your fields here.
 }
 
@@ -52,7 +57,8 @@ impl ShardKvServer {
     pub fn start(place: Place) -> ShardKvServer {
         // Committed commands arrive on `_committed`. One of your tasks must keep reading from it.
         let (apply, _committed) = apply_channel();
-        ShardKvServer { raft: Raft::make(place.peers, place.me, place.persister, apply) }
+        let raft = Raft::make(place.peers, place.me, place.persister, apply);
+        ShardKvServer { raft, state: Arc::new(Mutex::new(State {})) }
     }
 
     /// Returns the underlying Raft server.
