@@ -4,17 +4,14 @@
 use std::{
     borrow::Cow,
     collections::{BTreeSet, HashSet},
-    fs,
     path::Path,
 };
 
 use handout::{Handout, HandoutScope, Lab};
 use sha2::{Digest, Sha256};
+use xtask::copy::alternative_solutions;
 
-use super::{
-    scratch::{TEST_SOLUTIONS_FOLDER, read_folder},
-    submission::Files,
-};
+use super::{scratch::read_folder, submission::Files};
 
 /// The minimum length of a line that is compared, not counting whitespace. Shorter lines, such as
 /// `}` and `return;`, occur in every solution.
@@ -86,14 +83,10 @@ pub(super) fn copied_solution_note(
         lab.folder().to_owned(),
         line_hashes(pristine, lab.folder()).collect::<HashSet<u64>>(),
     )];
-    for entry in fs::read_dir(workspace.join(TEST_SOLUTIONS_FOLDER)).into_iter().flatten().flatten()
-    {
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let (folder, mut solution) = (format!("{TEST_SOLUTIONS_FOLDER}/{name}"), Files::new());
-        if name.ends_with(&format!("-{}", lab.solution_crate_name()))
-            && read_folder(workspace, Path::new(&folder), &mut solution).is_ok()
-        {
-            solutions.push((folder, line_hashes(&solution, "").collect()));
+    for folder in alternative_solutions(workspace, lab.solution_crate_name()).into_values() {
+        let mut solution = Files::new();
+        if read_folder(workspace, &folder, &mut solution).is_ok() {
+            solutions.push((folder.display().to_string(), line_hashes(&solution, "").collect()));
         }
     }
     let mut jobs = Files::new();
@@ -182,7 +175,7 @@ mod tests {
         let root = handout::find_workspace_root().expect("the tests run in the workspace");
         let pristine = crate::scratch::read_original_files(&root).expect("it can be read");
         let note = |name: &str| {
-            let text = fs::read(root.join(MAPREDUCE_JOBS_FOLDER).join("src").join(name));
+            let text = std::fs::read(root.join(MAPREDUCE_JOBS_FOLDER).join("src").join(name));
             let files = Files::from([("mapreduce/src/lib.rs".into(), text.expect("it exists"))]);
             copied_solution_note(&files, Lab::MAPREDUCE, &pristine, &root)
         };

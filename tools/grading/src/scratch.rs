@@ -25,7 +25,7 @@ use super::{lock::Lock, submission::Files};
 const TOP_LEVEL_BUILD_FILES: [&str; 5] =
     ["Cargo.lock", "Cargo.toml", "clippy.toml", "rust-toolchain.toml", "rustfmt.toml"];
 /// The folder of solutions that are not workspace members.
-pub(super) const TEST_SOLUTIONS_FOLDER: &str = "tests/solutions";
+const TEST_SOLUTIONS_FOLDER: &str = "tests/solutions";
 
 /// The scratch workspace and its target folder, locked by this process.
 pub(super) struct ScratchWorkspace {

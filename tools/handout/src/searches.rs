@@ -10,7 +10,7 @@ const FRAMEWORK_FOLDERS: [&str; 7] = [
     "support/plain-text",
     "tests/framework",
     "tests/isolation",
-    "tests/solutions",
+    xtask::copy::STAND_IN_RAFT_FOLDER,
     "tools",
 ];
 

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use xtask::files::list_source_entries;
+use xtask::{copy::STAND_IN_RAFT_FOLDER, files::list_source_entries};
 
 use crate::{HandoutScope, Lab, chapters, editors, modules::Module};
 
@@ -32,9 +32,6 @@ const GENERAL_WORKSPACE_FILES: &[&str] = &[
 /// later, concerns the reference: other solutions, tests of the framework, and maintainers' tools.
 const HANDED_OUT_CRATE_ENTRIES: [&str; 5] =
     ["Cargo.toml", "README.md", "benches", "examples", "src"];
-
-/// The folder of the in-memory log that replaces Raft in `make test-3A RAFT=stand-in`.
-const IN_MEMORY_LOG_FOLDER: &str = "tests/solutions/stand-in-raft";
 
 /// The folder of the crates that replace the lab solutions in the test programs when each server
 /// has its own process, as in `make test-2A ISOLATE=1`.
@@ -117,7 +114,7 @@ pub(crate) fn read(workspace: &Path, scope: &HandoutScope) -> io::Result<Files> 
         read_all(workspace, page, &mut files)?;
     }
     if scope.builds_on(Lab::RAFT) {
-        read_all(workspace, IN_MEMORY_LOG_FOLDER.into(), &mut files)?;
+        read_all(workspace, STAND_IN_RAFT_FOLDER.into(), &mut files)?;
     }
     for lab in Lab::ALL.into_iter().filter(|lab| lab.supports_isolation() && scope.contains(*lab)) {
         read_all(

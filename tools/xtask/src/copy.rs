@@ -12,6 +12,7 @@
 //!   copy. Cargo therefore never mistakes it, or a crate that depends on it, for the original.
 
 use std::{
+    collections::BTreeMap,
     fs,
     io::{self, ErrorKind},
     path::{Path, PathBuf},
@@ -28,9 +29,17 @@ const MANIFEST_FILE_NAME: &str = "Cargo.toml";
 const MAPREDUCE_CRATE_NAME: &str = "mapreduce";
 /// The paths in Lab 1's crate that a blank handout has too, besides the provided ones.
 pub const MAPREDUCE_STARTING_PATHS: [&str; 2] = ["src/bin", "src/rpc.rs"];
-/// Large folders that no build reads.
-const UNCOPIED_FOLDERS: [&str; 5] =
-    ["cluster-data", "docs/book", "real/target", "tests/solutions", "tests/mutants"];
+/// The folder of the alternative solutions, which handouts lack.
+const SOLUTIONS_FOLDER: &str = "tests/solutions";
+/// Folders that no build reads.
+const UNCOPIED_FOLDERS: [&str; 6] = [
+    "cluster-data",
+    "docs/book",
+    "real/target",
+    "tests/mutants",
+    SOLUTIONS_FOLDER,
+    STAND_IN_RAFT_FOLDER,
+];
 /// The name and folder of the empty crate whose version identifies a copy.
 const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The
@@ -76,6 +85,21 @@ impl Replacement {
             && !has(MANIFEST_FILE_NAME)
             && root.join(REAL_PROGRAMS_FOLDER).is_dir()
     }
+}
+
+/// The folder of the in-memory log that replaces Raft in `make test-3A RAFT=stand-in`.
+pub const STAND_IN_RAFT_FOLDER: &str = "tests/stand-in-raft";
+
+/// Returns the folders of our replacements for the crate `name`, by their short names, as in
+/// `RAFT=classic`. The folders are relative to the workspace at `root`.
+pub fn alternative_solutions(root: &Path, name: &str) -> BTreeMap<String, PathBuf> {
+    let entries = fs::read_dir(root.join(SOLUTIONS_FOLDER)).into_iter().flatten().flatten();
+    let folders = entries.map(|entry| Path::new(SOLUTIONS_FOLDER).join(entry.file_name()));
+    let with_short_name = |folder: PathBuf| {
+        let short = folder.file_name()?.to_str()?.strip_suffix(&format!("-{name}"))?.to_owned();
+        root.join(&folder).is_dir().then_some((short, folder))
+    };
+    folders.chain([STAND_IN_RAFT_FOLDER.into()]).filter_map(with_short_name).collect()
 }
 
 /// The folder, in the target folder, that has one folder for each copy.

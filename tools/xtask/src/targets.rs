@@ -134,7 +134,7 @@ const TEST_TARGET_VARIABLES: VariableDescriptions = &[
     ("RAFT=folder", "test this crate instead of raft/; every other lab has such a variable too"),
     (
         "RAFT=NAME",
-        "use tests/solutions/NAME-raft; RAFT=stand-in gives an unsharded service an in-memory log",
+        "use one of our other Rafts; RAFT=stand-in gives an unsharded service an in-memory log",
     ),
     ("MAPREDUCE=actor", "test another solution of Lab 1 (not in handouts)"),
 ];

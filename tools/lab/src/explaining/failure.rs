@@ -385,7 +385,8 @@ fn location_in(place: &str) -> Option<(&str, u32)> {
 
 /// Returns whether a file belongs to the tests, and not to a solution that they run.
 fn is_file_of_test(file: &str) -> bool {
-    file.starts_with("tests/") && !file.starts_with("tests/solutions/")
+    let is_in = |folder| file.starts_with(folder);
+    is_in("tests/") && !is_in("tests/solutions/") && !is_in("tests/stand-in-raft/")
 }
 
 /// Removes the message of a process's panic from its line, if the failure's message or an earlier

@@ -15,13 +15,13 @@ use crate::fixture::{
     grade_notes_text, graded_tests, points, single_run_policy, workspace,
 };
 
-/// Returns one of the solutions in `tests/solutions` as a submission.
+/// Returns one of our alternative solutions, such as `classic-raft`, as a submission.
 fn submission_from_test_solution(lab: &str, fixture: &str, tests: &[&str]) -> GradingFixture {
     let rig = GradingFixture::empty().with_policy(&single_run_policy(lab, tests));
-    let (_, folder) =
+    let (name, folder) =
         fixture.rsplit_once('-').expect("a solution's name ends with its crate's name");
     copy_folder(
-        &workspace().join("tests/solutions").join(fixture),
+        &workspace().join(&xtask::copy::alternative_solutions(&workspace(), folder)[name]),
         &rig.submission_folder().join(folder),
     );
     rig

@@ -128,7 +128,7 @@ fn check_stand_in_raft(workspace: &Workspace) {
     const TEST_SELECTION: &str =
         "TEST=Test(Basic|Speed|UnreliableOneKey|PersistPartitionUnreliable)3A";
     run_make(workspace, 0, &["test-3A", "RAFT=stand-in", TEST_SELECTION]);
-    let copy = workspace.folder_of_copy_with_replacements("tests-solutions-stand-in-raft");
+    let copy = workspace.folder_of_copy_with_replacements("tests-stand-in-raft");
     workspace.run_cargo_in(
         &copy,
         &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"],

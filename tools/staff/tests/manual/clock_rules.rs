@@ -46,7 +46,7 @@ const VIRTUAL_TIME_CRATES: [&str; 19] = [
     "tests/suites/shardkv-tests",
     "tests/suites/my-tests",
     "tests/solutions/classic-raft",
-    "tests/solutions/stand-in-raft",
+    "tests/stand-in-raft",
 ];
 
 /// Returns clippy's output for this source code.

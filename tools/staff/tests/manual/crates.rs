@@ -181,7 +181,8 @@ fn replacement_crates_declare_all_requested_features() {
         .flat_map(|folder| fs::read_dir(workspace().join(folder)).expect("the folder exists"));
     let manifests =
         folders.map(|folder| folder.expect("the folder can be listed").path().join("Cargo.toml"));
-    for path in manifests.filter(|path| path.is_file()) {
+    let stand_in = workspace().join(xtask::copy::STAND_IN_RAFT_FOLDER).join("Cargo.toml");
+    for path in manifests.filter(|path| path.is_file()).chain([stand_in]) {
         let manifest: DocumentMut = read(&path).parse().expect("the manifest is valid TOML");
         let name = manifest["package"]["name"].as_str().expect("the package has a name");
         let required =

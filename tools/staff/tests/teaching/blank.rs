@@ -106,7 +106,7 @@ const PROVIDED_PATHS: [&str; 10] = [
     // The crates that replace a lab in isolated runs repeat its interface.
     "tests/isolation/forwarders/",
     // So does the in-memory log that replaces Raft.
-    "tests/solutions/stand-in-raft/src/lib.rs",
+    "tests/stand-in-raft/src/lib.rs",
     // The example tests, which the documentation shows too.
     "tests/suites/my-tests/",
     "mapreduce/src/given/",

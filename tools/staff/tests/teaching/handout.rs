@@ -427,7 +427,7 @@ fn only_known_files_are_handed_out() {
         others.extend(
             labs().map(|lab| format!("tests/isolation/forwarders/{}", lab.solution_crate_name())),
         );
-        others.extend(scope.builds_on(Lab::RAFT).then(|| "tests/solutions/stand-in-raft".into()));
+        others.extend(scope.builds_on(Lab::RAFT).then(|| "tests/stand-in-raft".into()));
         others.extend(TOP_LEVEL_FILES.into_iter().chain(["tools/xtask/run"]).map(str::to_owned));
         for (path, _) in handout.files() {
             let in_crate = |folder: &&str| {

@@ -147,7 +147,7 @@ fn a_handout_is_made_and_its_first_command_runs() {
 #[test]
 fn the_replay_command_uses_the_same_replacement_raft_as_the_test() {
     let workspace = Workspace::new();
-    workspace.run(0, "cp -RL tests/solutions/stand-in-raft ODD");
+    workspace.run(0, "cp -RL tests/stand-in-raft ODD");
     let report = workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
     assert_contains_all(&workspace.run(2, report_field(&report, "replay")), &["one is not two"]);
     let copies: Vec<_> =
