@@ -1,8 +1,13 @@
-//! `lab handout` rejects invalid options without writing anything.
+//! `lab handout` rejects invalid options without writing anything, and creates a git repository.
 
-use std::fs;
+use std::{fs, process::Command};
 
-use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};
+use test_support::{
+    assert_contains_all, build_programs_once, output_to_string, run_lab_expecting_code,
+    run_lab_expecting_refusal,
+};
+
+use super::update_handout::shell;
 
 #[test]
 fn invalid_options_are_refused_before_anything_is_written() {
@@ -50,4 +55,25 @@ fn existing_files_are_never_overwritten() {
         &["exists and is not empty"],
     );
     assert_eq!(page(), before);
+}
+
+#[test]
+fn a_new_handout_is_a_git_repository_unless_it_belongs_to_one() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    shell(folder.path(), "git init -q outer; echo /ignored > outer/.gitignore");
+    let path = std::env::var("PATH").expect("it is set");
+    for (out, path, note) in [
+        ("new", &*path, None),
+        ("outer/ignored/new", &path, None),
+        ("outer/new", &path, Some("inside a git repository")),
+        ("without git", "/nonexistent", Some("`git init` did not work")),
+    ] {
+        let mut lab = Command::new(build_programs_once().join("lab-handout"));
+        lab.args(["handout", "--lab=kvsrv1", out]).current_dir(&folder).env("PATH", path);
+        let output = lab.env("GIT_CEILING_DIRECTORIES", std::env::temp_dir()).output();
+        let output = output.expect("lab can be started");
+        assert!(output.status.success(), "{out}: {output:?}");
+        assert_contains_all(&output_to_string(&output.stdout), note.as_slice());
+        assert_eq!(folder.path().join(out).join(".git").is_dir(), note.is_none(), "{out}");
+    }
 }
