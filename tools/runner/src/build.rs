@@ -1,23 +1,19 @@
 //! Builds the suites' programs with Cargo.
 
 use std::{
-    env,
-    fs::File,
     io,
     path::{Path, PathBuf},
     process::Stdio,
-    time::SystemTime,
 };
 
 use run_protocol::course::{Lab, lab_of_crate};
 use tokio::{process::Command, task::spawn_blocking};
+pub use xtask::build_steps::{BuildOutput, cargo_build_arguments};
 use xtask::{
-    cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable, test_executables},
-    compiler_warnings,
-    failed_build::{FailedBuild, describe_full_disk, errors_since},
-    freshness, grading_warnings, labs,
+    build_steps::Build,
+    cargo::{self, JSON_MESSAGES_FLAG, Metadata, last_executable, test_executables},
+    grading_warnings, labs,
     optimisation::options_for_editing,
-    recording::Recording,
     workspace::WorkspaceKind,
 };
 
@@ -33,40 +29,13 @@ pub fn programs_needed_by_suites<'a>(suites: impl IntoIterator<Item = &'a str>) 
     programs
 }
 
-/// Returns the Cargo arguments that build these programs. `--workspace` gives each third-party
-/// crate the same features whichever programs are built, so it is compiled only once. The build
-/// driver, `xtask`, passes `--workspace` too.
-pub fn cargo_build_arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
-    ["build", "--workspace"]
-        .into_iter()
-        .chain(programs.iter().flat_map(|name| ["--bin", *name]))
-        .collect()
-}
-
-/// The result of a build that has succeeded.
-#[derive(Debug)]
-pub struct BuiltPrograms {
-    /// The folder of the programs.
-    pub folder: PathBuf,
-    /// The value for [`compiler_warnings::COMPILER_WARNINGS_VARIABLE`].
-    pub compiler_warnings: String,
-}
-
 /// Builds these programs in the workspace at `root`, after an edit. Returns `None` if the build
 /// failed, in which case Cargo has printed the errors.
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<BuiltPrograms>> {
-    let lock = reveal_hidden_changes(root).await;
-    let recording = lock.as_ref().and_then(|_| Recording::start(root));
-    let command = command_after_edit(root, programs);
-    let Some(messages) = build_and_advise(command, root, programs).await? else { return Ok(None) };
-    let Some(folder) = folder_of_executables(&messages) else { return Ok(None) };
-    if let Some(recording) = recording {
-        recording.finish(&folder, programs);
-    }
-    Ok(Some(BuiltPrograms { folder, compiler_warnings: compiler_warnings::of_build(&messages) }))
+pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<BuildOutput>> {
+    build_and_advise(command_after_edit(root, programs), root, programs, true).await
 }
 
 /// Builds the cargo tests of `lab` that the option `target` selects, without printing anything.
@@ -105,7 +74,7 @@ pub async fn build_workspace_copy(
 ) -> io::Result<Option<PathBuf>> {
     let mut command = cargo_command(root, &cargo_build_arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
-    build_and_return_folder(command).await
+    Ok(build_and_return_output(command).await?.map(|output| output.folder))
 }
 
 /// Like `build_workspace_copy`, but builds the unit tests of the crate in `folder` with all its
@@ -150,7 +119,6 @@ pub async fn build_for_debugger(
 ) -> io::Result<Option<PathBuf>> {
     let mut command = cargo_command(root, &cargo_build_arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
-    let _lock = reveal_hidden_changes(root).await;
     command.env("CARGO_PROFILE_DEV_DEBUG", "full").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
     // The variable above does not affect crates that have their own level in `Cargo.toml`. A handout
     // may lack some of them, and cargo would warn about those.
@@ -159,7 +127,7 @@ pub async fn build_for_debugger(
             command.arg(format!("--config=profile.dev.package.{name}.opt-level=0"));
         }
     }
-    Ok(build_and_advise(command, root, programs).await?.as_deref().and_then(folder_of_executables))
+    Ok(build_and_advise(command, root, programs, false).await?.map(|output| output.folder))
 }
 
 /// Cargo's output for a build that failed.
@@ -174,14 +142,11 @@ pub async fn build_quietly(
     root: &Path,
     programs: &[&str],
 ) -> io::Result<Result<PathBuf, CompileErrors>> {
-    let _lock = reveal_hidden_changes(root).await;
+    let _build = start_build(root, false).await;
     let output = command_after_edit(root, programs).arg(JSON_MESSAGES_FLAG).output().await?;
+    let built = BuildOutput::parse(&output.stdout).filter(|_| output.status.success());
     let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
-    Ok(if output.status.success() {
-        folder_of_executables(&output.stdout).ok_or_else(errors)
-    } else {
-        Err(errors())
-    })
+    Ok(built.map(|built| built.folder).ok_or_else(errors))
 }
 
 /// Asks cargo for the target and build directories of the workspace at `root`.
@@ -192,18 +157,17 @@ pub fn query_cargo_directories(root: &Path) -> io::Result<Metadata> {
     Metadata::query_in_folder(root)
 }
 
-/// Makes cargo notice files that were put in place with an old modification time. Returns a lock to
-/// hold during the build.
-async fn reveal_hidden_changes(root: &Path) -> Option<File> {
+/// Calls [`Build::start`] on another thread, because it may wait for another build. Returns `None`
+/// if a manifest is broken, which cargo will report.
+async fn start_build(root: &Path, saves_results: bool) -> Option<Build> {
     let root = root.to_owned();
-    // If a manifest is broken, the build itself reports that.
-    let reveal = move || freshness::reveal_or_warn(&Metadata::query_in_folder(&root).ok()?);
-    spawn_blocking(reveal).await.ok()?
+    let start = move || Some(Build::start(Metadata::query_in_folder(&root).ok()?, saves_results));
+    spawn_blocking(start).await.ok()?
 }
 
 /// Returns a quiet cargo command that runs in `root` and is killed when dropped.
 fn cargo_command(root: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut command = Command::from(cargo::command());
     command.current_dir(root).stdin(Stdio::null()).kill_on_drop(true);
     command.args(arguments).arg("--quiet");
     command
@@ -218,37 +182,29 @@ fn command_after_edit(root: &Path, programs: &[&str]) -> Command {
     command
 }
 
-/// Runs a build and returns the folder of its executables.
-async fn build_and_return_folder(command: Command) -> io::Result<Option<PathBuf>> {
-    Ok(build_and_return_messages(command).await?.as_deref().and_then(folder_of_executables))
-}
-
-/// Like [`build_and_return_messages`], but ends with the same warnings and advice as `make`.
+/// Runs `command` with the same steps, warnings and advice as `make`.
 async fn build_and_advise(
     command: Command,
     root: &Path,
     programs: &[&str],
-) -> io::Result<Option<Vec<u8>>> {
-    let started = SystemTime::now();
-    let messages = build_and_return_messages(command).await?;
-    // If a manifest is broken, the build itself has reported that.
-    let Ok(workspace) = Metadata::query_in_folder(root) else { return Ok(messages) };
-    let cache = workspace.target_dir.join("xtask");
-    let lines = if messages.is_some() {
-        grading_warnings::find(root, &labs::learners_labs_used_by(root, programs), &cache)
+    saves_results: bool,
+) -> io::Result<Option<BuildOutput>> {
+    let build = start_build(root, saves_results).await;
+    let output = build_and_return_output(command).await?;
+    let Some(build) = build else { return Ok(output) };
+    let lines = if let Some(output) = &output {
+        build.record_sources(programs, output);
+        grading_warnings::find(root, &labs::learners_labs_used_by(root, programs))
     } else {
-        let errors = errors_since(&workspace.build_dir, started);
-        match describe_full_disk(&workspace.build_dir, &errors) {
-            Some(problem) => vec![format!("error: {problem}")],
-            None => FailedBuild { root, programs, replaced: &[], errors }.explain(&cache),
-        }
+        let advice = build.explain_failure(programs, &[]);
+        advice.unwrap_or_else(|full_disk| vec![format!("error: {full_disk}")])
     };
     lines.iter().for_each(|line| print_note(line));
-    Ok(messages)
+    Ok(output)
 }
 
-fn folder_of_executables(messages: &[u8]) -> Option<PathBuf> {
-    Some(last_executable(messages)?.parent()?.to_owned())
+async fn build_and_return_output(command: Command) -> io::Result<Option<BuildOutput>> {
+    Ok(build_and_return_messages(command).await?.as_deref().and_then(BuildOutput::parse))
 }
 
 /// Runs a build, and returns cargo's JSON messages if it succeeds.
@@ -270,7 +226,10 @@ async fn build_and_return_messages(mut command: Command) -> io::Result<Option<Ve
 
 #[cfg(test)]
 mod tests {
-    use std::{fs, time::UNIX_EPOCH};
+    use std::{
+        fs::{self, File},
+        time::UNIX_EPOCH,
+    };
 
     use super::*;
 

@@ -26,7 +26,7 @@ use std::{
 };
 
 use runner::{
-    build::{self, BuiltPrograms},
+    build::{self, BuildOutput},
     exit::{FAILED, USAGE_ERROR},
     output::{print_line, print_note, report_io_error},
     seed,
@@ -135,7 +135,7 @@ impl WatchState {
     }
 
     /// Runs tests until one fails. Returns an exit code if no test matches.
-    async fn run_tests_until_failure(&mut self, built: &BuiltPrograms) -> io::Result<Option<u8>> {
+    async fn run_tests_until_failure(&mut self, built: &BuildOutput) -> io::Result<Option<u8>> {
         let folder = &built.folder;
         let tests = match programs::list_selected_tests(folder, &self.args).await? {
             Ok(tests) => tests,

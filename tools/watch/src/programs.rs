@@ -8,7 +8,7 @@ use std::{
 
 use run_protocol::{Section, course};
 use runner::{
-    build::BuiltPrograms, compiler_warnings::COMPILER_WARNINGS_VARIABLE, exit::FAILED,
+    build::BuildOutput, compiler_warnings::COMPILER_WARNINGS_VARIABLE, exit::FAILED,
     screen::stdout_has_colour, suites, words::SINGLE_RUN_WARNING_HEADING, workspace::WorkspaceKind,
 };
 use serde_json::Value;
@@ -111,7 +111,7 @@ pub(super) async fn next_milestone(
 /// Executes one run. Dropping the future kills it.
 pub(super) async fn run(
     root: &Path,
-    built: &BuiltPrograms,
+    built: &BuildOutput,
     run: &Run,
     clock: &str,
 ) -> io::Result<Output> {

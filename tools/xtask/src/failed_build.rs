@@ -42,14 +42,13 @@ pub struct FailedBuild<'a> {
 
 impl FailedBuild<'_> {
     /// Returns the first error and the warnings that a run would have printed, and then says which
-    /// of the learner's crates differs from its interface, if one does. A handout's original files
-    /// are unpacked below `cache`.
-    pub fn explain(self, cache: &Path) -> Vec<String> {
+    /// of the learner's crates differs from its interface, if one does.
+    pub fn explain(self) -> Vec<String> {
         let mut warnings = Vec::new();
         // A future that is not `Send` has the right signature.
         let is_in_signature = |error: &&CompilerError| error.has_code && error.held_value.is_none();
         let mut suspects: Vec<_> = self.errors.iter().filter(is_in_signature).collect();
-        if let Some(handout) = HandoutVersions::open(self.root, cache) {
+        if let Some(handout) = HandoutVersions::open(self.root) {
             let labs = labs::learners_labs_used_by(self.root, self.programs);
             let mut changes = ProvidedChanges::find(&handout, &labs);
             changes.add_all_deleted_files(&handout);
@@ -93,7 +92,7 @@ impl FailedBuild<'_> {
 
 /// Returns the cause of a failed build and its fix, if the compiler has found no `errors` in the
 /// code, and the disk or the quota of `build_dir` is nearly exhausted.
-pub fn describe_full_disk(build_dir: &Path, errors: &[CompilerError]) -> Option<String> {
+pub(crate) fn describe_full_disk(build_dir: &Path, errors: &[CompilerError]) -> Option<String> {
     if !errors.is_empty() {
         return None;
     }

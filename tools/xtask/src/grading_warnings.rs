@@ -14,10 +14,9 @@ use crate::{
 };
 
 /// Returns a warning or a note for each change that the tests of `labs` use, but that grading will
-/// refuse or ignore. `root` is the handout, and its original files are unpacked below `cache`.
-/// Returns nothing for a workspace that is not a handout, or if the original files cannot be read.
-pub fn find(root: &Path, labs: &[&Lab], cache: &Path) -> Vec<String> {
-    let Some(handout) = HandoutVersions::open(root, cache) else { return Vec::new() };
+/// refuse or ignore. Returns nothing unless `root` is a handout whose original files can be read.
+pub fn find(root: &Path, labs: &[&Lab]) -> Vec<String> {
+    let Some(handout) = HandoutVersions::open(root) else { return Vec::new() };
     describe(&handout, labs, &ProvidedChanges::find(&handout, labs))
 }
 
@@ -42,18 +41,16 @@ pub fn find_in_sources(handout: &HandoutVersions<'_>, labs: &[&Lab]) -> Vec<Stri
     warnings.map(|warning| format!("warning: {warning}")).collect()
 }
 
-/// Returns the last of `labs` whose sources differ from the handout's original ones. The other
-/// arguments are those of [`find`].
-pub fn last_changed_lab<'a>(root: &Path, labs: &[&'a Lab], cache: &Path) -> Option<&'a Lab> {
-    let handout = HandoutVersions::open(root, cache)?;
+/// Returns the last of `labs` whose sources differ from the handout's original ones.
+pub fn last_changed_lab<'a>(root: &Path, labs: &[&'a Lab]) -> Option<&'a Lab> {
+    let handout = HandoutVersions::open(root)?;
     let changed = |lab: &Lab| handout.changed_sources(&Path::new(lab.solution_folder).join("src"));
     labs.iter().copied().rfind(|lab| !changed(lab).is_empty())
 }
 
-/// Returns whether the sources of `lab` are known to be the handout's original ones. The other
-/// arguments are those of [`find`].
-pub fn is_untouched(root: &Path, lab: &Lab, cache: &Path) -> bool {
-    HandoutVersions::open(root, cache).is_some() && last_changed_lab(root, &[lab], cache).is_none()
+/// Returns whether the sources of `lab` are known to be the handout's original ones.
+pub fn is_untouched(root: &Path, lab: &Lab) -> bool {
+    HandoutVersions::open(root).is_some() && last_changed_lab(root, &[lab]).is_none()
 }
 
 impl HandoutVersions<'_> {

@@ -1,7 +1,7 @@
 //! Compares a handout with the files that it had when it was handed out or last updated.
 
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -24,10 +24,10 @@ pub struct HandoutVersions<'a> {
 }
 
 impl<'a> HandoutVersions<'a> {
-    /// Unpacks the original files of the handout at `root` below `cache`, once for each archive.
+    /// Unpacks the original files of the handout at `root`, once for each archive.
     /// Returns `None` for a workspace that is not a handout, or if the archive cannot be read.
-    pub fn open(root: &'a Path, cache: &Path) -> Option<Self> {
-        Some(Self { root, original: unpack_original(root, cache)? })
+    pub fn open(root: &'a Path) -> Option<Self> {
+        Some(Self { root, original: unpack_original(root)? })
     }
 
     /// Returns whether a file has been added, edited or deleted. Line endings do not count.
@@ -70,11 +70,14 @@ impl<'a> HandoutVersions<'a> {
 }
 
 /// Returns the folder with the original files, which is unpacked once for each archive.
-fn unpack_original(root: &Path, cache: &Path) -> Option<PathBuf> {
+fn unpack_original(root: &Path) -> Option<PathBuf> {
     let archive = std::path::absolute(root.join(ORIGINAL_FILES_ARCHIVE)).ok()?;
     let file = fs::metadata(&archive).ok()?;
     let version = hash_of(&(&archive, file.len(), file.modified().ok()));
-    let folder = cache.join(format!("original-{version:x}"));
+    // Cargo cannot be asked if a manifest is broken, so find the target folder as `run` does.
+    let targets = ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"].map(env::var_os);
+    let target = targets.into_iter().flatten().find(|it| !it.is_empty()).unwrap_or("target".into());
+    let folder = root.join(target).join(format!("xtask/original-{version:x}"));
     if !folder.is_dir() {
         // Rename the finished folder, so that another `make` never sees a part of it.
         let partial = folder.with_extension(std::process::id().to_string());

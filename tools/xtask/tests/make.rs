@@ -1138,7 +1138,7 @@ fn handout_with_provided_raft() -> (Workspace, impl Fn() -> String) {
     workspace.write("rustfmt.toml", "");
     pack_original_files(&workspace, "rustfmt.toml");
     let (root, lab) = (workspace.root.clone(), course::lab_named("3").expect("the lab exists"));
-    (workspace, move || grading_warnings::find(&root, &[lab], &root.join("target")).join("\n"))
+    (workspace, move || grading_warnings::find(&root, &[lab]).join("\n"))
 }
 
 #[test]
@@ -1201,7 +1201,7 @@ fn lab_1_may_move_a_program_into_a_folder() {
     }
     pack_original_files(&workspace, "mapreduce");
     let (root, lab) = (&workspace.root, course::lab_named("1").expect("the lab exists"));
-    let warnings = || grading_warnings::find(root, &[lab], &root.join("target")).join("\n");
+    let warnings = || grading_warnings::find(root, &[lab]).join("\n");
     workspace.run_shell_command(0, "cd mapreduce/src && rm -r bin/mrworker.rs given");
     for path in ["mapreduce/src/bin/mrworker.rs", "mapreduce/src/given"] {
         assert!(warnings().contains(&format!("{path} is missing")), "{}", warnings());

@@ -49,7 +49,7 @@ pub(super) fn check_updated_workspaces(workspace: &Workspace) {
         let printed = run(make_in(&workspace.reference).args(["update", &out]));
         assert_contains_all(&printed, &["kept your work in raft", MY_TESTS_FOLDER]);
         let labs: Vec<_> = edition.labs().collect();
-        let warnings = grading_warnings::find(folder.path(), &labs, &target);
+        let warnings = grading_warnings::find(folder.path(), &labs);
         assert_eq!(warnings, [""; 0], "the learner has changed only their own files");
 
         // The framework is now today's, which the shared folder has already compiled.

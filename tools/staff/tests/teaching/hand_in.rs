@@ -170,7 +170,7 @@ fn a_test_run_warns_of_changes_that_grading_ignores() {
     let handout = create_lab_2_handout();
     let here = handout.path().join("lab");
     let raft = staff::handout::Lab::RAFT.course_table_entry();
-    let warnings = || xtask::grading_warnings::find(&here, &[raft], &here.join("target"));
+    let warnings = || xtask::grading_warnings::find(&here, &[raft]);
     let edit = |file: &str, old: &str, new: &str| {
         let text = fs::read_to_string(here.join(file)).expect("it was handed out");
         assert!(text.contains(old), "{file} lacks `{old}`");

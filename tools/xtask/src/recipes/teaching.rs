@@ -18,7 +18,7 @@ use xtask::{
 
 use super::{all_suite_and_extra_programs, suite_programs};
 use crate::{
-    build::{BuildConfiguration, BuiltPrograms, original_files_cache},
+    build::{BuildConfiguration, BuiltPrograms},
     process::{CommandRunExt, Failure, Result, print_to_stderr, require_success, start_failure},
     request::{MakeInvocation, format_option},
 };
@@ -138,8 +138,7 @@ fn assignment_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<A
         ));
         return Ok(listed);
     }
-    let cache = original_files_cache();
-    if let Some(lab) = grading_warnings::last_changed_lab(Path::new("."), &all, &cache) {
+    if let Some(lab) = grading_warnings::last_changed_lab(Path::new("."), &all) {
         print_to_stderr(format_args!(
             "Handing in Lab {} ({}), the last that you have begun. LAB= selects another lab, or one part.",
             lab.label(),
