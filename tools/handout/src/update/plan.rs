@@ -12,7 +12,7 @@ use super::{
     started::{StartedHandout, is_same},
 };
 use crate::{
-    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, editors,
+    Error, Files, HandoutScope, Lab, POLICY_FILE, cargo_tests, chapters::IMAGES_FOLDER, editors,
     examples::MY_TESTS_MAIN_FILE, remove_examples, rules::HAND_IN_PAGE, white_box,
 };
 
@@ -119,8 +119,9 @@ impl Plan {
     }
 
     /// Replaces or removes a file, with a backup unless it is known to be as it was handed out.
+    /// Pictures get none, because they have no packed originals and would all look edited.
     fn set(&mut self, path: &Path, bytes: Option<Vec<u8>>, started: &StartedHandout) {
-        let local = started.local.get(path);
+        let local = started.local.get(path).filter(|_| !path.starts_with(IMAGES_FOLDER));
         if local.is_some() && !is_same(local, started.original.get(path)) {
             self.backups.insert(path.into());
         }

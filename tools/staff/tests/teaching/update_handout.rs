@@ -108,15 +108,18 @@ fn a_lab_that_would_no_longer_compile_is_refused_once_it_is_started() {
 #[test]
 fn a_started_guided_handout_keeps_its_part_and_loses_renamed_pages() {
     let scope = HandoutScope::guided(Lab::RAFT, Some("2B")).expect("Lab 2 has that part");
-    let script = "mv docs/src/raft-log.md docs/src/lab-2b.md; echo Outdated > HANDOUT.md";
+    let script = "mv docs/src/raft-log.md docs/src/lab-2b.md; echo Outdated > HANDOUT.md
+        rm docs/src/img/view-election.png";
     let folder = earlier_handout(scope, script);
     let folder = folder.path();
     shell(folder, "echo '// mine' >> raft/src/append_entries.rs");
+    // Pictures are not among the packed files, so an outdated one looks like an edited one.
+    shell(folder, "echo Outdated > docs/src/img/view-election.png");
     let work = shell(folder, "cat raft/src/*.rs");
     assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["work in raft"]);
 
     assert_eq!(shell(folder, "cat raft/src/*.rs"), work);
-    assert!(!folder.join("docs/src/lab-2b.md").exists());
+    assert!(!folder.join("docs/src/lab-2b.md").exists() && !folder.join("before-update").exists());
     let read = |path: &Path| fs::read(folder.join(path)).expect("it can be read");
     for (path, bytes) in handout_of(scope).files() {
         let is_page = path.extension().is_some_and(|extension| extension == "md");
