@@ -36,6 +36,7 @@ async fn kill_workers(sim: Sim) {
     let mut rng = sim.rng("kills");
     for round in 0..JOBS_PER_TEST {
         let _step = rig.begin_round(format!("round {round}"));
+        rig.remove_outputs();
         let coordinator = rig.start_coordinator_for_books(&["--workers=9"]);
         let mut workers: Vec<Process> = (0..3).map(|_| start_slow_worker(&rig)).collect();
         for _ in 0..6 {
@@ -86,8 +87,8 @@ async fn kill_coordinator(sim: Sim) {
 }
 
 /// Returns whether the coordinator had finished everything before it was killed, as happens on a
-/// fast machine. In that case the test must not restart it, because a new coordinator would start
-/// the job again and wait for workers that have left.
+/// fast machine. In that case the test must not restart it, because a new coordinator would refuse
+/// to replace the results.
 fn is_job_finished(rig: &JobHarness) -> bool {
     !rig.exists("save")
         && (0..DEFAULT_REDUCE_TASKS).all(|reduce| rig.exists(&format!("mr-out-{reduce}")))

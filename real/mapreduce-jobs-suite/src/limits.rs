@@ -31,6 +31,7 @@ async fn job_completes_with_few_file_descriptors(sim: Sim) {
     let correct = rig.run_sequential_on_files("wc", &files).await;
     for (reducers, work) in [("--reducers=3", "--threads=2"), ("--reducers=100", "--threads=40")] {
         let _step = rig.begin_round(format!("{reducers}, {work}"));
+        rig.remove_outputs();
         let limit = "ulimit -n 64;";
         let coordinator = [vec![reducers.to_owned()], files.clone()].concat();
         let mut coordinator = rig.start_after_shell_command(limit, "mrcoordinator", &coordinator);
@@ -252,6 +253,7 @@ async fn workers_are_counted_by_process(sim: Sim) {
         [(1, "--threads=4", "1 worker (4 threads)"), (4, "--threads=1", "4 workers")]
     {
         let _step = rig.begin_round(expected);
+        rig.remove_outputs();
         let mut coordinator = rig.start_coordinator_for_books(&[&format!("--workers={count}")]);
         let workers: Vec<_> = (0..count)
             .map(|_| rig.start_worker_with_connect_retry("early_exit", &[threads]))

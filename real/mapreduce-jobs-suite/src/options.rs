@@ -32,6 +32,7 @@ async fn options_do_not_change_results(sim: Sim) {
             (&["--split-bytes=9999", "--reducers=3"], &["--no-combine"]),
         ];
         for (job, work) in ways {
+            rig.remove_outputs();
             let coordinator = rig.start_coordinator_for_books(job);
             let worker = rig.start_worker_with_connect_retry(app, work);
             rig.wait_and_check_exit_statuses([coordinator, worker]).await;
@@ -107,6 +108,7 @@ async fn large_file(sim: Sim) {
     for (options, maps, notes) in
         [(&["--json"][..], 1, 1), (&["--json", "--split-bytes=1416667"], 12, 0)]
     {
+        rig.remove_outputs();
         let mut coordinator = rig.start_coordinator_for_files(&file, options);
         let worker = rig.start_worker_with_connect_retry("wc", &[]);
         let status = coordinator.wait_for_exit().await;
@@ -167,6 +169,7 @@ async fn coordinator_exits_once_workers_are_notified(sim: Sim) {
 /// the last report.
 async fn seconds_until_exit(rig: &JobHarness, expected: &str) -> f64 {
     let file = rig.working_directory().join("../journal-of-mine");
+    rig.remove_outputs();
     let mut coordinator =
         rig.start_coordinator_for_books(&[expected, "--journal=../journal-of-mine"]);
     let workers = ["--threads=1", "--threads=20"]

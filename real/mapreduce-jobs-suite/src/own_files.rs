@@ -1,7 +1,7 @@
 //! Tests that a job in a directory full of the user's files leaves only those files and its
 //! results, whatever happens to the job.
 
-use std::{collections::BTreeMap, fs, os::unix::fs::symlink, process::Command, time::Duration};
+use std::{collections::BTreeMap, fs, os::unix::fs::symlink, time::Duration};
 
 use mapreduce_tests::{JobHarness, Process, is_result_file_name, to_owned_arguments};
 use nix::sys::signal::Signal;
@@ -12,8 +12,7 @@ use super::{bad_input::REFUSAL_TIME_MAX, exit::ExpectedExit};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "chained jobs" chained_jobs "*** Starting chained jobs test.";
-    "1" Extra "earlier results" new_job_replaces_only_earlier_results "*** Starting earlier results test.";
-    "1" Extra "kept results" user_never_loses_saved_results "*** Starting kept results test.";
+    "1" Extra "earlier results" earlier_results_are_replaced_only_on_request "*** Starting earlier results test.";
     "1" Extra "killed among files" killed_job_leaves_only_results_and_user_files "*** Starting killed among files test.";
     "1" Extra "other directory" worker_started_in_another_directory "*** Starting other directory test.";
     "1" Extra "older checkpoint" job_resumes_from_first_release_checkpoint "*** Starting older checkpoint test.";
@@ -77,7 +76,8 @@ fn read_results_and_check_user_files(rig: &JobHarness, own: &ContentsByFileName)
 /// Goal: the results of one job can be the input of the next (§3.1 of the paper) without being
 /// lost. Method: a second job takes the first job's results as its input, with their paths spelled
 /// in several ways. If it runs in the same directory, its results would overwrite that input, so it
-/// must be refused and change nothing. If it runs in another directory, it must succeed.
+/// must be refused and change nothing, even with `--overwrite`. If it runs in another directory, it
+/// must succeed.
 async fn chained_jobs(sim: Sim) {
     let rig = JobHarness::new(&sim, "chained jobs");
     let text = rig.write_input("text", "one two two\nthree three three\n");
@@ -92,7 +92,7 @@ async fn chained_jobs(sim: Sim) {
     for input in ["mr-out-0", "./mr-out-0", "../mr-tmp/mr-out-0", &absolute, "link"] {
         for (program, app) in [("mrcoordinator", None), ("mrsequential", Some("wc"))] {
             let _step = rig.begin_round(format!("{program} {input}"));
-            let arguments: Vec<&str> = app.into_iter().chain([input]).collect();
+            let arguments: Vec<&str> = app.into_iter().chain(["--overwrite", input]).collect();
             let mut job = rig.start(program, &to_owned_arguments(&arguments));
             let status = job.wait_for_exit_within(REFUSAL_TIME_MAX).await;
             ExpectedExit::error(&["run `mkdir next; cd next` first"]).check(&rig, &job, status);
@@ -124,10 +124,10 @@ async fn chained_jobs(sim: Sim) {
     rig.report_passed();
 }
 
-/// Goal: `mr-out-*` matches only the results of the latest job, and none of the user's files is
-/// lost. Method: the test runs a job with ten reduce tasks, creates a file with such a name, edits
-/// a result, and then runs a job with three reduce tasks.
-async fn new_job_replaces_only_earlier_results(sim: Sim) {
+/// Goal: `mr-out-*` matches only the results of the latest job, and no file is lost unless the user
+/// asks for that. Method: the test runs a job with ten reduce tasks among the user's files. Jobs that
+/// cannot start must then change nothing, and one with `--overwrite` has three reduce tasks.
+async fn earlier_results_are_replaced_only_on_request(sim: Sim) {
     let rig = JobHarness::new(&sim, "earlier results");
     let first = rig.write_input("first", "a b c d e f g h i j\n");
     let second = rig.write_input("second", "k l m n\n");
@@ -137,91 +137,34 @@ async fn new_job_replaces_only_earlier_results(sim: Sim) {
     ])
     .await;
     rig.check(rig.exists("mr-0-9"), "--- the option --keep has not kept the intermediate files");
-    fs::write(rig.working_directory().join("mr-out-12"), "mine").expect("the file can be written");
-    fs::write(rig.working_directory().join("mr-out-1"), "j 1, I think")
-        .expect("the file can be written");
-    let before = read_working_directory(&rig);
-    for option in
-        ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"]
-    {
-        let _step = rig.begin_round(option);
-        let mut refused = rig.start_coordinator_for_files(std::slice::from_ref(&second), &[option]);
-        let status = refused.wait_for_exit().await;
-        ExpectedExit::error(&[]).check(&rig, &refused, Some(status));
+    let mut own = write_user_files(&rig);
+    let before = own.clone();
+    own.retain(|name, _| USER_FILE_NAMES.contains(&name.as_str()));
+    for (command, message) in [
+        ("mrcoordinator ../second", "mr-out-0 and 18 more files of this kind already exist"),
+        ("mrsequential wc ../second", "or pass --overwrite"),
+        ("mrcoordinator --overwrite --journal=no/such/folder ../second", "cannot write"),
+        ("mrcoordinator --overwrite --checkpoint=no/such/folder ../second", "cannot write"),
+        ("mrcoordinator --overwrite --listen=no/such/folder ../second", "no/such/folder"),
+        ("mrcoordinator --overwrite mr-0-9", "is a file of an earlier job"),
+        ("mrsequential --overwrite wc ../missing", "cannot read"),
+    ] {
+        let _step = rig.begin_round(command);
+        let words: Vec<&str> = command.split(' ').collect();
+        let mut refused = rig.start(words[0], &words[1..]);
+        let status = refused.wait_for_exit_within(REFUSAL_TIME_MAX).await;
+        ExpectedExit::error(&[message]).check(&rig, &refused, status);
         rig.check(
             read_working_directory(&rig) == before,
-            &format!(
-                "--- a job that was refused because of {option} has changed files in the directory"
-            ),
+            "--- a job that was refused has changed files in the directory",
         );
     }
-    let step = rig.begin_round("a job whose input would be removed");
-    let mut refused = rig.start_coordinator_for_files(&["mr-0-9".into()], &[]);
-    let status = refused.wait_for_exit().await;
-    ExpectedExit::error(&["is a file of an earlier job"]).check(&rig, &refused, Some(status));
-    rig.check(
-        read_working_directory(&rig) == before,
-        "--- a job that was refused has changed files in the directory",
-    );
-    drop(step);
     let _step = rig.begin_round("a job with fewer reduce tasks");
-    let job = rig.start_coordinator_for_files(&[second], &["--reducers=3"]);
+    let job = rig.start_coordinator_for_files(&[second], &["--overwrite", "--reducers=3"]);
     rig.wait_and_check_exit_statuses([job, rig.start_worker_with_connect_retry("wc", &[])]).await;
-    let expected = [("old-mr-out-1", "j 1, I think"), ("old-mr-out-12", "mine")];
-    let own = expected.map(|(name, text)| (name.to_owned(), text.as_bytes().to_vec())).into();
     let lines = read_results_and_check_user_files(&rig, &own);
     rig.check(lines == ["k 1", "l 1", "m 1", "n 1"], &format!("--- wrong output: {lines:?}"));
     rig.check(!rig.exists("mr-out-3"), "--- a result of the earlier job is left");
-    rig.report_passed();
-}
-
-/// Shell commands with which users keep results. Afterwards, the files in `../kept` belong to the
-/// user.
-const COMMANDS_THAT_KEEP_RESULTS: [&str; 6] = [
-    "cp -a . ../kept",
-    "mkdir ../kept; mv mr-out-0 ../kept",
-    "mkdir ../kept; ln mr-out-0 ../kept",
-    "mkdir ../kept; tar cf - mr-out-0 | tar xf - -C ../kept",
-    // The restored file may get its old inode number.
-    "tar cf ../backup mr-out-0; rm mr-out-0; tar xf ../backup; ln -s mr-tmp ../kept",
-    "mkdir ../kept; mv mr-out-0 ../elsewhere; cp -p ../elsewhere ../kept/mr-out-0",
-];
-
-/// Goal: results that a user has kept are never lost, however they were kept. Method: the test
-/// tries each way, and then runs another job that needs the same file name in their new directory.
-async fn user_never_loses_saved_results(sim: Sim) {
-    let rig = JobHarness::new(&sim, "kept results");
-    let [one, two] = ["one", "two"].map(|name| rig.write_input(name, name));
-    let kept = rig.working_directory().join("../kept");
-    for way in COMMANDS_THAT_KEEP_RESULTS {
-        for program in ["mrsequential", "mrcoordinator"] {
-            let _step = rig.begin_round(format!("{way}; {program}"));
-            rig.wait_and_check_exit_statuses([rig.start("mrsequential", &["wc", &one])]).await;
-            let shell =
-                Command::new("sh").args(["-c", way]).current_dir(rig.working_directory()).status();
-            rig.check(shell.is_ok_and(|status| status.success()), "--- the shell command failed");
-            let job = if program == "mrsequential" {
-                vec![rig.start_in(&kept, program, &["wc", &two])]
-            } else {
-                let worker = rig.start_in(&kept, "mrworker", &["--retry=20", "wc"]);
-                vec![rig.start_in(&kept, program, &["--reducers=1", &two]), worker]
-            };
-            rig.wait_and_check_exit_statuses(job).await;
-            let read = |name| fs::read_to_string(kept.join(name)).unwrap_or_default();
-            let found = ["old-mr-out-0", "mr-out-0"].map(read);
-            rig.check(
-                found == ["one 1\n", "two 1\n"],
-                &format!("--- wrong contents of old-mr-out-0 (the kept result) and mr-out-0 (the new result): {found:?}"),
-            );
-            fs::remove_file(&kept)
-                .or_else(|_| fs::remove_dir_all(&kept))
-                .expect("the file or directory exists");
-            rig.file_names().iter().for_each(|name| {
-                fs::remove_file(rig.working_directory().join(name))
-                    .expect("a listed file still exists");
-            });
-        }
-    }
     rig.report_passed();
 }
 
@@ -268,17 +211,18 @@ enum JobRunMode {
 impl JobRunMode {
     /// Starts all processes of a job.
     fn start(self, rig: &JobHarness, inputs: &[String]) -> Vec<Process> {
-        let options: &[&str] = match self {
+        let mut options = vec!["--overwrite", "--reducers=5", "--workers=2"];
+        match self {
             JobRunMode::Sequential => {
-                rig.remove_results();
-                return vec![rig.start("mrsequential", &[&["wc".to_owned()], inputs].concat())];
+                let arguments = [&to_owned_arguments(&["--overwrite", "wc"]), inputs].concat();
+                return vec![rig.start("mrsequential", &arguments)];
             }
-            JobRunMode::Checkpoint => &["--reducers=5", "--checkpoint=save", "--workers=2"],
-            JobRunMode::Plain => &["--reducers=5", "--workers=2"],
-        };
+            JobRunMode::Checkpoint => options.push("--checkpoint=save"),
+            JobRunMode::Plain => {}
+        }
         let workers = [(); 2]
             .map(|()| rig.start_worker_with_connect_retry("wc", &["--threads=1", "--no-combine"]));
-        [rig.start_coordinator_for_files(inputs, options)].into_iter().chain(workers).collect()
+        [rig.start_coordinator_for_files(inputs, &options)].into_iter().chain(workers).collect()
     }
 }
 

@@ -139,6 +139,7 @@ async fn empty_files(sim: Sim) {
     for files in [vec![empty.clone(), rig.files[0].clone(), empty.clone()], vec![empty]] {
         let correct = rig.run_sequential_on_files("wc", &files).await;
         for options in [&[][..], &["--split-bytes=1000"]] {
+            rig.remove_outputs();
             let coordinator = rig.start_coordinator_for_files(&files, options);
             let worker = rig.start_worker_with_connect_retry("wc", &[]);
             rig.wait_and_check_exit_statuses([coordinator, worker]).await;

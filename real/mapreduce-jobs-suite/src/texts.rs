@@ -35,6 +35,7 @@ async fn check_sequential_and_distributed_output(
     );
     for split in [&[][..]].into_iter().chain(splits.chunks(1)) {
         let _step = rig.begin_round(format!("{app} {split:?}"));
+        rig.remove_outputs();
         rig.wait_and_check_exit_statuses([
             rig.start_coordinator_for_files(files, split),
             rig.start_worker_with_connect_retry(app, &[]),

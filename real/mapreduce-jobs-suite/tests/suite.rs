@@ -35,7 +35,7 @@ own_tests! {
     kill_workers kill_coordinator checkpoint_spares_work stopped_worker no_half_output straggler
     crash_before_rename reported_twice bad_arguments bad_places bad_checkpoints changed_input
     job_fails few_descriptors full_disk names_of_bytes strangers signals workers_counted
-    chained_jobs earlier_results kept_results killed_among_files other_directory older_checkpoint
+    chained_jobs earlier_results killed_among_files other_directory older_checkpoint
     lines_as_grep_has_them encodings not_text too_large
 }
 

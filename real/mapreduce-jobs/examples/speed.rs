@@ -197,7 +197,7 @@ fn measure_job(setup: &JobSetup<'_>, folder: &Path, words: u64) -> Result<(f64, 
     let mut programs = vec![start_program(
         folder,
         "mrcoordinator",
-        &[&[workers.as_str()], setup.job].concat(),
+        &[&["--overwrite", &workers], setup.job].concat(),
         setup.files,
     )?];
     for _ in 0..WORKER_COUNT {

@@ -54,6 +54,8 @@ pub struct Options {
     pub settings: Settings,
     /// Whether to keep the intermediate files when the job is done.
     pub keep: bool,
+    /// Whether to delete the results that exist in the working directory, instead of failing.
+    pub overwrite: bool,
     /// The file in which to log which worker was given which task.
     pub journal: Option<PathBuf>,
     /// The number of workers to tell about the end of the job, including any that connect late.
@@ -66,8 +68,8 @@ pub struct Options {
 /// second to learn it.
 ///
 /// # Errors
-/// Fails if the job cannot start, or if a worker reports that a task cannot be done. The results of
-/// an earlier job then stay as they were.
+/// Fails if the job cannot start, for example because results exist, or if a worker reports that a
+/// task cannot be done.
 ///
 /// # Cancel safety
 /// Dropping the future abandons the job, and may leave its files behind. Connected workers are served
@@ -107,7 +109,7 @@ pub async fn run(options: Options) -> Result<Summary> {
     }
     drop(listener);
     let end = service.state().end.clone();
-    service.job.clean_up(held, end == End::Done, options.keep)?;
+    service.job.clean_up(held, end == End::Done)?;
     match end {
         End::Failed(reason) => bail!(reason),
         _ => Ok(statistics::summary(&service.job, &service.state())),

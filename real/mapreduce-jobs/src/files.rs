@@ -2,6 +2,7 @@
 
 use std::{
     fs::{File, Permissions},
+    io::{self, Seek},
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
@@ -9,6 +10,7 @@ use std::{
 use anyhow::{Context, Result};
 use mapreduce::ihash;
 use tempfile::{Builder, NamedTempFile};
+use xxhash_rust::xxh64::Xxh64;
 
 /// Returns the reduce partition of `key`. Like the course, this uses the FNV-1a hash without its
 /// highest bit.
@@ -29,6 +31,14 @@ pub(crate) fn output_name(reduce: u32) -> String {
 /// Returns the directory that contains `file`.
 pub(crate) fn parent_of(file: &Path) -> &Path {
     file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// Returns a hash of the whole file, in hexadecimal.
+pub(crate) fn hash_contents(file: &mut File) -> io::Result<String> {
+    let mut hasher = Xxh64::new(0);
+    file.rewind()?;
+    io::copy(file, &mut hasher)?;
+    Ok(format!("{:016x}", hasher.digest()))
 }
 
 /// A file that is being written. [`Pending::publish`] gives it its final name atomically. If it is
@@ -55,11 +65,6 @@ impl Pending {
 
     pub(crate) fn file(&mut self) -> &mut File {
         self.file.as_file_mut()
-    }
-
-    /// Returns the file's temporary path.
-    pub(crate) fn path(&self) -> &Path {
-        self.file.path()
     }
 
     pub(crate) fn target(&self) -> &Path {

@@ -7,7 +7,7 @@
 use std::{
     cmp::Reverse,
     collections::BinaryHeap,
-    fs::File,
+    fs::{File, Metadata},
     io::{BufReader, BufWriter, ErrorKind, Read, Write},
     path::{Path, PathBuf},
 };
@@ -112,6 +112,13 @@ impl<'f> Output<'f> {
     }
 }
 
+/// Returns the ID of the job that wrote `path`, or `None` if it is not an intermediate file.
+pub(crate) fn job_of(path: &Path) -> Option<u64> {
+    // The type is checked first, because opening a named pipe blocks.
+    path.symlink_metadata().ok().filter(Metadata::is_file)?;
+    Reader::open_any(path).ok().map(|(_, header)| header.job)
+}
+
 /// Reads one file record by record, keeping at most one block in memory.
 pub(crate) struct Reader {
     path: PathBuf,
@@ -130,6 +137,17 @@ pub(crate) struct Reader {
 impl Reader {
     /// Opens a file and checks that it is the file that `header` describes.
     pub(crate) fn open(path: &Path, header: Header) -> Result<Self> {
+        let (reader, found) = Self::open_any(path)?;
+        ensure!(
+            found == header,
+            "{} belongs to another job or task: its header is {found:?}",
+            path.display()
+        );
+        Ok(reader)
+    }
+
+    /// Opens a file of any job, and returns its header too.
+    fn open_any(path: &Path) -> Result<(Self, Header)> {
         let file = File::open(path)
             .with_context(|| format!("cannot open intermediate file {}", path.display()))?;
         let mut reader = Self {
@@ -143,14 +161,9 @@ impl Reader {
             end: 0,
             left: 0,
         };
-        let (found, records): (Header, u64) = reader.read_frame(HEADER)?;
-        ensure!(
-            found == header,
-            "{} belongs to another job or task: its header is {found:?}",
-            path.display()
-        );
+        let (header, records): (Header, u64) = reader.read_frame(HEADER)?;
         reader.left = records;
-        Ok(reader)
+        Ok((reader, header))
     }
 
     /// Moves to the next record, which [`Reader::key`] and [`Reader::value`] then return. Returns

@@ -1,16 +1,14 @@
 //! A job's plan, the map tasks that follow from it, and the tasks that are already done.
 //!
-//! In a directory without results, each result appears as soon as its task is done. Otherwise the
-//! new results are *staged*: they wait in the job's private directory, and replace the earlier ones
-//! only when all are there. That happens before the last task is saved, so a checkpoint with all
-//! tasks done proves that the results in the working directory are this job's.
+//! A job begins only when the working directory has no results but its own, and each result then
+//! appears as soon as its task is done. So the files `mr-out-*` never mix two jobs.
 
 use std::{
     collections::BTreeSet,
     fs::{self, File},
     io::ErrorKind,
     num::NonZeroU64,
-    path::Path,
+    path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
     time::SystemTime,
 };
@@ -21,9 +19,9 @@ use crate::{
     Input, Split, Task,
     checkpoint::{Checkpoint, Plan, Saved},
     coordinator::Options,
+    existing_files::{self, Name},
     files::{intermediate_name, output_name, parent_of},
-    intermediate::{Header, Reader},
-    ownership,
+    intermediate::{self, Header, Reader},
     rpc::TaskOrder,
     workplace::{self, Held, Workplace},
 };
@@ -38,14 +36,19 @@ pub(crate) struct Job {
     pub(crate) plan: Plan,
     /// The input of each map task, and its size in bytes.
     splits: Vec<(Split, u64)>,
+    keep: bool,
+    overwrite: bool,
     checkpoint: Option<Checkpoint>,
     saved: Option<Saved>,
+    /// Whether an earlier coordinator has done everything but remove the checkpoint.
+    has_ended: bool,
     /// The tasks that this process has flushed to disk and saved in the checkpoint.
     durable: Mutex<BTreeSet<Task>>,
 }
 
 impl Job {
     /// Checks the inputs, divides them into map tasks, and loads the checkpoint if there is one.
+    /// Fails if files are in the way that the job may not remove.
     pub(crate) fn plan(options: &Options) -> Result<Self> {
         let inputs =
             options.files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
@@ -60,95 +63,86 @@ impl Job {
         };
         let splits = plan.inputs.iter().flat_map(of_input).collect();
         let checkpoint = options.checkpoint.clone().map(Checkpoint::new);
-        let saved = match &checkpoint {
-            Some(checkpoint) => {
-                checkpoint.load(&plan)?.filter(|saved| can_resume(saved, checkpoint.modified()))
-            }
-            None => None,
+        let saved = checkpoint.as_ref().map_or(Ok(None), |checkpoint| checkpoint.load(&plan))?;
+        let resumes = saved.as_ref().is_some_and(can_resume);
+        let has_ended = !resumes
+            && saved
+                .as_ref()
+                .zip(checkpoint.as_ref())
+                .is_some_and(|(saved, checkpoint)| has_all_results(saved, checkpoint.modified()));
+        let job = Self {
+            // A job that has ended gets a new ID, so that its old directory does not reappear empty.
+            number: saved.as_ref().filter(|_| resumes).map_or_else(rand::random, |saved| saved.job),
+            plan,
+            splits,
+            keep: options.keep,
+            overwrite: options.overwrite,
+            checkpoint,
+            saved: saved.filter(|_| resumes || has_ended),
+            has_ended,
+            durable: Mutex::default(),
         };
-        let number = saved.as_ref().map_or_else(rand::random, |saved| saved.job);
-        ownership::check_inputs(&plan.inputs)?;
-        Ok(Self { number, plan, splits, checkpoint, saved, durable: Mutex::default() })
+        job.removable_files_in_the_way()?;
+        Ok(job)
     }
 
-    /// Removes the files of earlier jobs, except their results and the files from which this job
-    /// resumes. Returns the tasks that do not have to run again.
+    /// Removes the directories of killed jobs, and the files that this job may overwrite. Returns
+    /// the tasks that do not have to run again.
     ///
     /// # Errors
     /// Fails without removing anything if the checkpoint cannot be written.
     pub(crate) fn begin(&self, place: &Workplace) -> Result<Vec<Task>> {
         if self.saved.is_none() {
-            // A resumed job keeps this choice, because its workers may still be writing results.
-            if ownership::has_results()? {
-                fs::create_dir(place.staging_folder())
-                    .context("cannot write files in this directory")?;
-                self.flush_if_checkpointed(place.own())?;
-            }
             // Save the job's ID before any file uses it, so that a restarted coordinator knows it.
             self.save(Vec::new, place)?;
         }
         place.record_inputs(&self.plan.inputs)?;
-        let done = self.saved.as_ref().map_or(&[][..], |saved| &saved.done);
         // This also removes files that this job's previous coordinator was removing when it was
         // killed.
         workplace::remove_dead(place)?;
+        // Look again, because the workers of a killed job could publish results until now.
+        existing_files::remove(&self.removable_files_in_the_way()?)?;
+        let done = self.saved_tasks();
+        if self.has_ended {
+            return Ok(done.to_vec());
+        }
         self.adopt_files_of_earlier_release(done, place)?;
-        self.prepare_working_directory(done, place)?;
-        // Users may have changed a result, but the job's own directory is private.
-        let is_intact = |file: &Path| {
-            if file.starts_with(place.own()) { file.exists() } else { ownership::is_of_a_job(file) }
-        };
-        Ok(tasks_with_intact_files(done, self.plan.reduces, place, is_intact))
+        place.adopt_staged_results(self.plan.reduces)?;
+        // A result that matches none of its hashes was in the way, and is gone now.
+        let has_result = |reduce| place.result(reduce).exists() && place.hashes(reduce).exists();
+        let has_intermediate = |map, reduce| place.intermediate(map, reduce).exists();
+        Ok(tasks_with_intact_files(done, self.plan.reduces, has_result, has_intermediate))
     }
 
-    /// Makes room for the results, unless they are staged.
-    fn prepare_working_directory(&self, done: &[Task], place: &Workplace) -> Result<()> {
-        if place.stages_results() {
-            if !place.publishing_marker().exists() {
-                return Ok(());
-            }
-            // The previous coordinator was killed after it had removed the earlier results.
-            self.publish_staged_results(place)?;
-            fs::remove_dir_all(place.staging_folder())
-                .context("cannot remove the staging folder")?;
-        }
-        // Release d9b76f1 did not mark its results, so they cannot be verified.
-        let has_unmarked_results = self.saved.as_ref().is_some_and(|saved| !saved.has_folder);
-        if done.is_empty() || has_unmarked_results {
-            ownership::make_room()
-        } else {
-            ownership::rename_surplus_results(self.plan.reduces)
-        }
+    /// Returns the tasks that earlier coordinators of this job have saved.
+    fn saved_tasks(&self) -> &[Task] {
+        self.saved.as_ref().map_or(&[], |saved| &saved.done)
     }
 
-    /// Replaces the earlier results with the staged ones. A second call finishes what an
-    /// interrupted call has begun.
-    ///
-    /// # Errors
-    /// Fails without removing anything if a staged result is missing.
-    fn publish_staged_results(&self, place: &Workplace) -> Result<()> {
-        if !place.stages_results() {
-            return Ok(());
+    /// Returns the results and kept intermediate files that are not this job's, and the files whose
+    /// names `--keep` needs. Fails unless the job may remove them.
+    fn removable_files_in_the_way(&self) -> Result<Vec<PathBuf>> {
+        if self.has_ended {
+            return Ok(Vec::new());
         }
-        let results = || (0..self.plan.reduces).map(|it| (place.result(it), output_name(it)));
-        if !place.publishing_marker().exists() {
-            for (file, _) in results() {
-                ensure!(file.exists(), "the result {} is missing", file.display());
-            }
-            // Remove all earlier results first, so that `mr-out-*` never mixes two jobs.
-            ownership::make_room()?;
-            File::create(place.publishing_marker())
-                .context("cannot write files in this directory")?;
-        }
-        for (file, name) in results().filter(|(file, _)| file.exists()) {
-            move_to_working_directory(&file, &name)?;
-        }
-        self.flush_if_checkpointed(Path::new("."))
-    }
-
-    /// Flushes a directory to disk if a checkpoint is going to rely on its entries.
-    fn flush_if_checkpointed(&self, directory: &Path) -> Result<()> {
-        if self.has_checkpoint() { flush(directory) } else { Ok(()) }
+        let place = Workplace::of(Path::new(""), self.number);
+        let (maps, reduces) = (self.maps(), self.plan.reduces);
+        // Release 6c22908e recorded no hashes. If it may have written a result, the task runs
+        // again, and `Workplace::record_result` accepts the file only if the task writes the same.
+        let may_lack_hashes = !self.overwrite
+            && self.saved_tasks().iter().filter_map(|it| self.map_input(*it)).count()
+                == maps as usize
+            && !place.has_staged_all_results();
+        let files = existing_files::find(|file, name| match name {
+            Name::Result { reduce } if place.hashes(reduce).exists() => !place.has_written(reduce),
+            Name::Result { reduce } => !(may_lack_hashes && reduce < reduces),
+            Name::Intermediate { map, reduce } => match intermediate::job_of(file) {
+                Some(job) => job != self.number,
+                None => self.keep && map < maps && reduce < reduces,
+            },
+        })?;
+        existing_files::check_removable(&files, &self.plan.inputs, self.overwrite)?;
+        Ok(files)
     }
 
     /// Takes over the files of a job that release d9b76f1 started. That release kept
@@ -170,34 +164,29 @@ impl Job {
 
     /// Removes the files that are no longer needed, but keeps those from which the job can be
     /// resumed.
-    pub(crate) fn clean_up(&self, mut held: Held, is_done: bool, keep: bool) -> Result<()> {
-        let stays = !is_done && self.checkpoint.is_some();
-        held.stays = stays;
-        let has_earlier_results = held.place.stages_results();
-        if is_done {
-            // This matters only for a coordinator that ends the job without calling `Job::save`.
-            self.publish_staged_results(&held.place)?;
-        }
-        if is_done && keep {
-            self.keep_intermediate(&held.place)?;
-        }
-        if is_done && let Some(checkpoint) = &self.checkpoint {
-            // Update the checkpoint's modification time. Once the job's directory is gone,
-            // `can_resume` accepts the results only if none is newer than the checkpoint.
-            checkpoint.touch();
-        }
-        // Release the job's directory first, so that a late worker cannot publish anything.
-        drop(held);
-        if stays {
+    pub(crate) fn clean_up(&self, mut held: Held, is_done: bool) -> Result<()> {
+        held.stays = !is_done && self.checkpoint.is_some();
+        if held.stays {
             return Ok(());
         }
-        if !is_done && !has_earlier_results {
+        if !is_done {
             // The finished output files of an unfinished job would look like its result.
-            ownership::make_room()?;
+            held.shut_out_workers()?;
+            return existing_files::remove(&existing_files::find(
+                |_, name| matches!(name, Name::Result { reduce } if held.place.has_written(reduce)),
+            )?);
         }
+        if self.keep {
+            self.keep_intermediate(&held.place)?;
+        }
+        let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
+        // Once the job's directory is gone, `has_all_results` accepts the results only if none is
+        // newer than the checkpoint.
+        checkpoint.touch();
+        drop(held);
         // Remove the checkpoint last. If this process dies earlier, a restarted coordinator then
-        // finishes the job instead of starting it again.
-        self.checkpoint.as_ref().map_or(Ok(()), Checkpoint::remove)
+        // finishes the job instead of refusing to start.
+        checkpoint.remove()
     }
 
     /// Moves the intermediate files to the working directory, where users can find them.
@@ -207,7 +196,10 @@ impl Job {
                 let (file, kept) =
                     (place.intermediate(map, reduce), intermediate_name(map, reduce));
                 if file.exists() {
-                    move_to_working_directory(&file, &kept)?;
+                    let is_free = fs::symlink_metadata(&kept).is_err()
+                        || intermediate::job_of(kept.as_ref()) == Some(self.number);
+                    ensure!(is_free, "the job is done, but cannot keep {kept}: that name is taken");
+                    fs::rename(file, &kept).with_context(|| format!("cannot rename to {kept}"))?;
                 }
             }
         }
@@ -249,17 +241,9 @@ impl Job {
     /// Saves the finished tasks to the checkpoint, if there is one. Their files reach the disk
     /// first, so that the checkpoint is still true after a power failure. Concurrent calls take
     /// turns and call `done` in their turn, so an older list never replaces a newer one.
-    ///
-    /// Once all tasks are done, this also replaces the results of an earlier job.
     pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &Workplace) -> Result<()> {
+        let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
         let mut durable = self.durable.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_complete = |done: &[Task]| count_reduce_tasks(done) == self.plan.reduces;
-        let Some(checkpoint) = &self.checkpoint else {
-            // Listing the tasks of a large job after every report would be slow.
-            let may_be_complete = place.stages_results() && place.result(0).exists();
-            let must_publish = may_be_complete && is_complete(&done());
-            return if must_publish { self.publish_staged_results(place) } else { Ok(()) };
-        };
         let done = done();
         let new: Vec<Task> = done.iter().copied().filter(|task| !durable.contains(task)).collect();
         // An earlier turn has saved these tasks. The job may have ended since and removed its
@@ -273,9 +257,6 @@ impl Job {
             flush(place.own())?;
         }
         new.iter().try_for_each(|&task| self.flush_files(task, place))?;
-        if is_complete(&done) {
-            self.publish_staged_results(place)?;
-        }
         let saved = Saved { job: self.number, plan: self.plan.clone(), done, has_folder: true };
         checkpoint.save(&saved, place)?;
         durable.extend(new);
@@ -288,21 +269,13 @@ impl Job {
             Task::Map(map) => {
                 (0..self.plan.reduces).map(|reduce| place.intermediate(map, reduce)).collect()
             }
-            Task::Reduce(reduce) => vec![place.result(reduce)],
+            Task::Reduce(reduce) => {
+                vec![place.result(reduce), place.hashes(reduce), place.own().into()]
+            }
         };
         files.iter().try_for_each(|file| flush(file))?;
         flush(parent_of(&files[0]))
     }
-}
-
-/// Moves a file out of the job's private directory, without replacing a user's file.
-fn move_to_working_directory(file: &Path, name: &str) -> Result<()> {
-    ownership::claim(file, name.as_ref())?;
-    fs::rename(file, name).with_context(|| format!("cannot rename to {name}"))
-}
-
-fn count_reduce_tasks(tasks: &[Task]) -> u32 {
-    tasks.iter().map(|task| u32::from(matches!(task, Task::Reduce(_)))).sum()
 }
 
 /// Flushes a file or directory to disk. A missing file is not an error, because a resumed job
@@ -331,16 +304,19 @@ fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     Ok(())
 }
 
-/// Returns whether a saved job can be resumed because its files still exist. If another job has run
-/// here in the meantime, files with the expected names belong to that job.
-fn can_resume(saved: &Saved, saved_at: SystemTime) -> bool {
-    let reduced = count_reduce_tasks(&saved.done);
-    let is_replaced = |reduce| ownership::was_written_after(output_name(reduce).as_ref(), saved_at);
-    // A finished job can be resumed without its directory, because only the removal of its
-    // checkpoint may remain to be done.
-    !saved.has_folder
-        || (reduced == saved.plan.reduces && !(0..saved.plan.reduces).any(is_replaced))
-        || Workplace::of(Path::new(""), saved.job).exists()
+/// Returns whether a saved job can be resumed, because no other job has removed its directory.
+fn can_resume(saved: &Saved) -> bool {
+    !saved.has_folder || Workplace::of(Path::new(""), saved.job).exists()
+}
+
+/// Returns whether a saved job has finished, and nothing has replaced its results since `saved_at`.
+fn has_all_results(saved: &Saved, saved_at: SystemTime) -> bool {
+    let written_at = |reduce| fs::metadata(output_name(reduce)).and_then(|file| file.modified());
+    let is_unchanged = |task: &&Task| match task {
+        Task::Map(_) => false,
+        Task::Reduce(reduce) => written_at(*reduce).is_ok_and(|time| time <= saved_at),
+    };
+    saved.done.iter().filter(is_unchanged).count() == saved.plan.reduces as usize
 }
 
 /// Returns the tasks in `done` whose files are all intact. Intermediate files are not required once
@@ -349,13 +325,12 @@ fn can_resume(saved: &Saved, saved_at: SystemTime) -> bool {
 fn tasks_with_intact_files(
     done: &[Task],
     reduces: u32,
-    place: &Workplace,
-    is_intact: impl Fn(&Path) -> bool,
+    has_result: impl Fn(u32) -> bool,
+    has_intermediate: impl Fn(u32, u32) -> bool,
 ) -> Vec<Task> {
-    let is_reduced =
-        |task: &&Task| matches!(task, Task::Reduce(reduce) if is_intact(&place.result(*reduce)));
+    let is_reduced = |task: &&Task| matches!(task, Task::Reduce(reduce) if has_result(*reduce));
     let all_reduced = done.iter().filter(is_reduced).count() == reduces as usize;
-    let has_files = |map| (0..reduces).all(|reduce| is_intact(&place.intermediate(map, reduce)));
+    let has_files = |map| (0..reduces).all(|reduce| has_intermediate(map, reduce));
     let is_mapped = |task: &&Task| matches!(task, Task::Map(map) if all_reduced || has_files(*map));
     done.iter().filter(|task| is_reduced(task) || is_mapped(task)).copied().collect()
 }
@@ -368,33 +343,10 @@ mod tests {
 
     /// Returns the tasks that still count as done after the files in `lost` have disappeared.
     fn done_tasks_after_losing(lost: &[&str]) -> Vec<Task> {
-        let place = Workplace::of(Path::new(""), 1);
-        tasks_with_intact_files(&ALL_TASKS, 2, &place, |path| {
-            !lost.iter().any(|lost| path.ends_with(lost))
-        })
-    }
-
-    /// Another job's files are never mistaken for this job's. The test uses checkpoints of a job
-    /// whose directory is gone, with some or all tasks done.
-    #[test]
-    fn a_job_is_resumed_only_with_its_own_files() {
-        let saved = |done: &[Task], has_folder| {
-            let plan = Plan { inputs: Vec::new(), reduces: 2, split_bytes: None };
-            Saved { job: rand::random(), plan, done: done.to_vec(), has_folder }
-        };
-        let can_resume = |saved: &Saved| can_resume(saved, SystemTime::now());
-        assert!(
-            !can_resume(&saved(&ALL_TASKS[..3], true)),
-            "an unfinished job whose directory is gone must not be resumed"
-        );
-        assert!(
-            can_resume(&saved(&ALL_TASKS, true)),
-            "a finished job must be resumable, because cleanup removes its directory first"
-        );
-        assert!(
-            can_resume(&saved(&ALL_TASKS[..3], false)),
-            "a job of an earlier release must be resumable without a directory"
-        );
+        let is_there = |name: String| !lost.contains(&&*name);
+        let has_intermediate = |map, reduce| is_there(intermediate_name(map, reduce));
+        let has_result = |reduce| is_there(output_name(reduce));
+        tasks_with_intact_files(&ALL_TASKS, 2, has_result, has_intermediate)
     }
 
     /// The result is a link to itself, so it cannot be opened.
@@ -406,8 +358,11 @@ mod tests {
             number: 1,
             plan: Plan { inputs: Vec::new(), reduces: 1, split_bytes: None },
             splits: Vec::new(),
+            keep: false,
+            overwrite: false,
             checkpoint: Some(Checkpoint::new(path.clone())),
             saved: None,
+            has_ended: false,
             durable: Mutex::default(),
         };
         std::os::unix::fs::symlink(place.result(0), place.result(0)).unwrap();

@@ -31,7 +31,7 @@
 //! * **A straggler** delays the end of a phase (§3.6). An idle worker gets a backup copy of its
 //!   task. Because of the lab's ten-second rule, this only happens when `--timeout` is longer.
 //! * **The application panics, or the disk is full.** A retry would fail in the same way, so the
-//!   job fails with the reason, and the results of an earlier job stay as they were.
+//!   job fails with the reason.
 //! * **The coordinator exits or dies.** Workers exit when they find the connection closed, unless
 //!   they have `--retry`. An unfinished job must start over, unless it ran with `--checkpoint`.
 //!
@@ -46,7 +46,7 @@
 //! | [`Split`] | the input of one map task, which is normally a whole file |
 //! | `Workplace` | the paths of the job's temporary, intermediate and output files |
 //! | `JobFinder` | how a worker finds the coordinator and the `Workplace` |
-//! | `TaskChecks` | checks for a wrong program, a changed input, or a user's file in the way |
+//! | `TaskChecks` | checks for a wrong program or a changed input |
 //! | `Statistics` | counts for the progress display, and of connections, which decide whether another worker is admitted and when the coordinator exits |
 //!
 //! # Performance
@@ -71,12 +71,12 @@ mod contents;
 pub mod coordinator;
 mod coordinator_process;
 mod descriptors;
+mod existing_files;
 mod files;
 mod greeting;
 mod input;
 mod intermediate;
 mod job;
-mod ownership;
 mod progress;
 pub mod rpc;
 mod scheduler;

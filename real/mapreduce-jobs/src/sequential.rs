@@ -12,24 +12,25 @@ use crate::{
     Application, Input, Split,
     collect::Collector,
     contents::{self, Contents},
+    existing_files::{self, Name},
     files::output_name,
-    input, ownership,
+    input, intermediate,
     workplace::{self, Held},
 };
 
-/// Runs `app` over `files`, in their order, and writes `mr-out-0` in place of all results of an
-/// earlier job.
+/// Runs `app` over `files`, in their order, and writes `mr-out-0`. If `overwrite` is true, the
+/// results and kept intermediate files of an earlier job are removed once the new result is complete.
 ///
 /// # Errors
-/// Fails if another job is running in this directory, if an input cannot be read or would be
-/// overwritten by the result, or if the result cannot be written.
-pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
+/// Fails if another job is running in this directory, if results exist and `overwrite` is false, if
+/// an input cannot be read or would be overwritten, or if the result cannot be written.
+pub fn run(app: &dyn Application, files: &[PathBuf], overwrite: bool) -> Result<()> {
     let _lock = workplace::lock_directory()?;
     // Do not use the combiner, because this is the reference implementation.
     let mut collector = Collector::new(app, false);
     let inputs = files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
     inputs.iter().try_for_each(|input| input.count(None).map(drop))?;
-    ownership::check_inputs(&inputs)?;
+    removable_files_in_the_way(&inputs, overwrite)?;
     for file in files {
         let whole = Split { file: file.clone(), range: None };
         let Contents { text, note } = contents::read(file, &whole, app)?;
@@ -49,6 +50,16 @@ pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
     }
     out.flush().with_context(cannot)?;
     drop(out);
-    ownership::make_room()?;
-    ownership::publish(pending)
+    // Look again, because files may have appeared while the job ran.
+    existing_files::remove(&removable_files_in_the_way(&inputs, overwrite)?)?;
+    pending.publish()
+}
+
+/// Returns the existing results and kept intermediate files. Fails unless the job may remove them.
+fn removable_files_in_the_way(inputs: &[Input], overwrite: bool) -> Result<Vec<PathBuf>> {
+    let files = existing_files::find(|file, name| {
+        matches!(name, Name::Result { .. }) || intermediate::job_of(file).is_some()
+    })?;
+    existing_files::check_removable(&files, inputs, overwrite)?;
+    Ok(files)
 }

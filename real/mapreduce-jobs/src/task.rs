@@ -1,8 +1,7 @@
 //! Runs a single map or reduce task.
 //!
 //! A task writes each of its files in the same steps. `Workplace::begin` creates a temporary file,
-//! the task fills it, `TaskChecks::before_rename` moves aside any user's file that has the final
-//! name, and `Pending::publish` renames the temporary file. A worker that dies leaves only complete
+//! the task fills it, and `Pending::publish` renames it. A worker that dies leaves only complete
 //! files under final names. The task's next worker replaces them, with equal files if the
 //! application is deterministic (§3.3).
 
@@ -86,6 +85,7 @@ impl TaskRunner {
         })?;
         out.flush().with_context(|| format!("cannot write {name}"))?;
         drop(out);
+        place.record_result(reduce, pending.file())?;
         self.checks.before_rename(&mut pending)?;
         pending.publish()?;
         Ok(bytes)

@@ -14,13 +14,11 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use nix::sys::signal::{Signal, raise};
-use xxhash_rust::xxh64::Xxh64;
 
 use crate::{
     Application, Split,
     contents::{self, Contents},
-    files::Pending,
-    ownership,
+    files::{Pending, hash_contents},
     workplace::{RecordedInputs, Workplace},
 };
 
@@ -30,7 +28,6 @@ const OTHER_BUILD: &str = "this job was begun by another build of the worker, so
     compute the same results, pass --mix-builds to mrcoordinator instead";
 
 /// Protects a job from a worker with another application or build, and from inputs that change.
-/// Also protects the user's files from the job.
 pub(crate) struct TaskChecks {
     /// The name and argument of the application, if they are known.
     app_name: Option<String>,
@@ -108,11 +105,17 @@ impl TaskChecks {
         place.check_input(&split.file, recorded)
     }
 
-    /// Prepares a finished file for its rename, so that it replaces none of the user's files. This
-    /// is also the moment at which a test can make the worker die.
+    /// Prepares a finished file for its rename. This is also the moment at which a test can make
+    /// the worker die.
     pub(crate) fn before_rename(&self, pending: &mut Pending) -> Result<()> {
         self.count_rename();
-        ownership::prepare_to_publish(pending)
+        // If the task ran twice, a checkpoint may already rely on the first copy being on disk.
+        if pending.target().exists() {
+            let flushed = pending.file().sync_all();
+            flushed
+                .with_context(|| format!("cannot flush {} to disk", pending.target().display()))?;
+        }
+        Ok(())
     }
 
     /// Counts a rename that is about to happen, and kills the process if the count has run out.
@@ -128,7 +131,5 @@ impl TaskChecks {
 fn hash_own_executable() -> io::Result<String> {
     // On Linux, this path leads to the running program even after a build has replaced its file.
     let mut file = File::open("/proc/self/exe").or_else(|_| File::open(env::current_exe()?))?;
-    let mut hasher = Xxh64::new(0);
-    io::copy(&mut file, &mut hasher)?;
-    Ok(format!("{:016x}", hasher.digest()))
+    hash_contents(&mut file)
 }

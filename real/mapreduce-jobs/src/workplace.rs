@@ -18,7 +18,7 @@ use labgob::Tag;
 
 use crate::{
     Input,
-    files::{Pending, intermediate_name, output_name, parent_of},
+    files::{Pending, hash_contents, intermediate_name, output_name, parent_of},
     input::shown,
 };
 
@@ -32,10 +32,10 @@ const LOCK_FILE: &str = "lock";
 const LOCK_FILE_CONTENTS: &str = "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
 /// The subdirectory for intermediate files.
 const INTERMEDIATE_FOLDER: &str = "intermediate";
-/// The subdirectory in which results wait until the job is done. It exists only if they would
-/// otherwise replace earlier results.
+/// The subdirectory in which release 6c22908e *staged* a job's results, which means that they waited
+/// there to replace those of an earlier job.
 const STAGING_FOLDER: &str = "results";
-/// An empty file that shows that the earlier results have been removed in favour of the new ones.
+/// An empty file that release 6c22908e created when staged results began to leave that folder.
 const PUBLISHING_FILE: &str = "publishing";
 /// The file that records the size and modification time of each input, as the coordinator saw them.
 const INPUTS_FILE: &str = "inputs";
@@ -115,23 +115,7 @@ impl Workplace {
 
     /// Returns the path at which reduce task `reduce` writes its output file.
     pub(crate) fn result(&self, reduce: u32) -> PathBuf {
-        let folder = if self.stages_results() { &self.staging_folder() } else { &self.folder };
-        folder.join(output_name(reduce))
-    }
-
-    /// Returns whether results are written to the [staging folder](Self::staging_folder).
-    pub(crate) fn stages_results(&self) -> bool {
-        self.staging_folder().is_dir()
-    }
-
-    /// Returns the folder in which results wait until the job is done, if that folder exists.
-    pub(crate) fn staging_folder(&self) -> PathBuf {
-        self.own.join(STAGING_FOLDER)
-    }
-
-    /// Returns the file that exists once results have begun to leave the staging folder.
-    pub(crate) fn publishing_marker(&self) -> PathBuf {
-        self.own.join(PUBLISHING_FILE)
+        self.folder.join(output_name(reduce))
     }
 
     /// Returns the job's private directory.
@@ -145,6 +129,69 @@ impl Workplace {
         let parent = parent_of(target);
         let device = |folder: &Path| fs::metadata(folder).map(|found| found.dev()).ok();
         if device(parent) == device(&self.own) { &self.own } else { parent }
+    }
+}
+
+/// The record of the job's results, which tells them from edited results and from other files.
+impl Workplace {
+    /// Returns the file that lists the hash of every result that reduce task `reduce` has written.
+    /// The hashes differ if the task ran twice and the application is not deterministic.
+    pub(crate) fn hashes(&self, reduce: u32) -> PathBuf {
+        self.own.join(format!("hashes-{reduce}"))
+    }
+
+    /// Returns whether the output file of task `reduce` exists, and is as this job wrote it.
+    pub(crate) fn has_written(&self, reduce: u32) -> bool {
+        let result = self.result(reduce);
+        let is_listed = |hash: String| {
+            fs::read_to_string(self.hashes(reduce)).is_ok_and(|it| it.contains(&hash))
+        };
+        result.symlink_metadata().is_ok_and(|found| found.is_file())
+            && File::open(result).and_then(|mut file| hash_contents(&mut file)).is_ok_and(is_listed)
+    }
+
+    /// Records the hash of `file`, which is about to become the output file of task `reduce`.
+    ///
+    /// # Errors
+    /// Fails if that would replace a file that this job has not written, or that has been edited.
+    pub(crate) fn record_result(&self, reduce: u32, file: &mut File) -> Result<()> {
+        let name = output_name(reduce);
+        let mut append = || {
+            let line = hash_contents(file)? + "\n";
+            let mut list =
+                OpenOptions::new().create(true).append(true).open(self.hashes(reduce))?;
+            list.write_all(line.as_bytes())
+        };
+        append().with_context(|| format!("cannot record the hash of {name}"))?;
+        ensure!(
+            self.result(reduce).symlink_metadata().is_err() || self.has_written(reduce),
+            "{name} already exists, and is not as this job writes it. Move it elsewhere, or start \
+             the coordinator again with --overwrite to delete it"
+        );
+        Ok(())
+    }
+
+    /// Returns whether release 6c22908e began this job and has staged whatever results it has, so
+    /// that those in the working directory are an earlier job's.
+    pub(crate) fn has_staged_all_results(&self) -> bool {
+        self.own.join(STAGING_FOLDER).is_dir() && !self.own.join(PUBLISHING_FILE).exists()
+    }
+
+    /// Moves the results that release 6c22908e has staged to the working directory.
+    pub(crate) fn adopt_staged_results(&self, reduces: u32) -> Result<()> {
+        let staging = self.own.join(STAGING_FOLDER);
+        if !staging.is_dir() {
+            return Ok(());
+        }
+        for reduce in 0..reduces {
+            let (staged, result) = (staging.join(output_name(reduce)), self.result(reduce));
+            if let Ok(mut file) = File::open(&staged) {
+                self.record_result(reduce, &mut file)?;
+                fs::rename(staged, &result)
+                    .with_context(|| format!("cannot rename to {}", result.display()))?;
+            }
+        }
+        fs::remove_dir_all(&staging).with_context(|| format!("cannot remove {}", staging.display()))
     }
 }
 
@@ -258,6 +305,15 @@ impl Held {
         place.intermediate = place.own.join(INTERMEDIATE_FOLDER);
         fs::create_dir_all(&place.intermediate).context(cannot)?;
         Ok(Self { place, _lock: lock, stays })
+    }
+
+    /// Renames the directory, so that no worker can publish a file from now on.
+    pub(crate) fn shut_out_workers(&mut self) -> Result<()> {
+        let renamed = Workplace::of(Path::new(""), rand::random());
+        fs::rename(&self.place.own, &renamed.own)
+            .with_context(|| format!("cannot rename {}", self.place.own.display()))?;
+        self.place = renamed;
+        Ok(())
     }
 }
 

@@ -52,6 +52,10 @@ impl JobDirectory {
     }
 }
 
+fn remove_files(names: &[&str]) {
+    names.iter().try_for_each(fs::remove_file).expect("the files exist");
+}
+
 fn coordinator_options(reduces: u32) -> coordinator::Options {
     coordinator::Options {
         files: ["a", "b"].map(Into::into).into(),
@@ -61,10 +65,15 @@ fn coordinator_options(reduces: u32) -> coordinator::Options {
         checkpoint: None,
         settings: Settings::default(),
         keep: false,
+        overwrite: false,
         journal: None,
         workers: 0,
         mix_builds: false,
     }
+}
+
+fn overwriting(options: coordinator::Options) -> coordinator::Options {
+    coordinator::Options { overwrite: true, ..options }
 }
 
 /// Runs a job with one worker that has this many threads. The worker's result is ignored.
@@ -99,6 +108,25 @@ fn run_word_count_job(options: coordinator::Options) -> Result<Summary> {
     run_job_with_one_worker(options, apps::application("wc")?, 1)
 }
 
+/// Checks that the job fails with `message`, and that no file appears or disappears.
+#[track_caller]
+fn assert_refused(place: &JobDirectory, options: coordinator::Options, message: &str) {
+    let before = place.file_names_except_inputs();
+    let error = run_word_count_job(options).expect_err("files are in the way").to_string();
+    assert!(error.contains(message), "{error}");
+    assert_eq!(place.file_names_except_inputs(), before);
+}
+
+/// Returns an application that writes the user's file `name` while the job runs.
+fn app_that_writes_file(name: &'static str) -> Box<dyn Application> {
+    Box::new(Functions {
+        map: move |_: &str, _: &[u8], _: &mut Emit<'_>| {
+            fs::write(name, "mine").expect("the write succeeds");
+        },
+        reduce: |_: &str, _: &Values| String::new(),
+    })
+}
+
 /// Returns an application that deletes the second input while it reads the first.
 fn app_that_deletes_second_input() -> Box<dyn Application> {
     Box::new(Functions {
@@ -131,62 +159,69 @@ fn a_restarted_coordinator_keeps_finished_tasks() {
     assert_eq!(place.file_names_except_inputs(), ["mr-out-0"]);
 }
 
-/// An earlier job's results are removed even if the job's first coordinator did not see them. The
-/// test restores such a result next to a checkpoint with no finished task.
+/// The results may be those of an overwrite that was killed before it had removed them. The test
+/// puts one next to a checkpoint with an unfinished map task.
 #[test]
-fn a_restarted_coordinator_removes_old_results() {
+fn a_resumed_job_is_refused_where_another_job_has_results() {
     let place = JobDirectory::new();
-    run_word_count_job(coordinator_options(2)).expect("the job succeeds");
-    fs::create_dir("apart").expect("the write succeeds");
-    fs::rename("mr-out-1", "apart/mr-out-1").expect("the path exists");
-    let pieces = NonZeroU64::new(100);
-    let job = || coordinator::Options {
-        checkpoint: Some("save".into()),
-        split_bytes: pieces,
-        ..coordinator_options(1)
-    };
-    run_job_with_one_worker(
-        job(),
-        apps::application("indexer").expect("the application exists"),
-        1,
-    )
-    .expect_err("the indexer requires whole files");
-    fs::rename("apart/mr-out-1", "mr-out-1").expect("the path exists");
-    fs::remove_dir("apart").expect("the directory is empty");
-    run_word_count_job(job()).expect("the job succeeds");
-    assert_eq!(place.file_names_except_inputs(), ["mr-out-0"]);
+    run_job_with_one_worker(job_with_checkpoint(), app_that_deletes_second_input(), 1)
+        .expect_err("an input has gone");
+    fs::rename("lost", "b").expect("the path exists");
+    fs::write("mr-out-9", "old 1\n").expect("the write succeeds");
+    assert_refused(&place, job_with_checkpoint(), "mr-out-9 already exists");
 }
 
 /// With `--keep`, only the last job's intermediate files remain, and their size is reported.
 #[test]
 fn the_keep_option_keeps_only_the_intermediate_files_of_the_last_job() {
     let place = JobDirectory::new();
-    let keep = |reduces| {
-        run_word_count_job(coordinator::Options { keep: true, ..coordinator_options(reduces) })
-            .expect("the job succeeds")
-    };
-    keep(3);
-    let summary = keep(1);
+    let keep = |reduces| coordinator::Options { keep: true, ..coordinator_options(reduces) };
+    run_word_count_job(keep(2)).expect("the job succeeds");
+    remove_files(&["mr-out-0", "mr-out-1"]);
+    assert_refused(&place, keep(1), "mr-0-0 and 3 more files");
+    let summary = run_word_count_job(overwriting(keep(1))).expect("the job succeeds");
     assert_eq!(place.file_names_except_inputs(), ["mr-0-0", "mr-1-0", "mr-out-0"]);
     let bytes = |name| fs::metadata(name).expect("the path exists").len();
     assert_eq!(summary.intermediate_bytes, bytes("mr-0-0") + bytes("mr-1-0"));
 }
 
-/// Kept intermediate files never overwrite a user's file of the same name.
+/// One file takes a name that the job needs while the job runs. The checkpoint then outlasts the
+/// job's directory, as it does if the coordinator is killed in its last moment.
 #[test]
 fn the_keep_option_never_overwrites_a_user_file() {
     let place = JobDirectory::new();
-    for name in ["mr-0-1", "mr-1-0", "mr-2-0"] {
+    let keep = || coordinator::Options {
+        keep: true,
+        checkpoint: Some("save".into()),
+        ..coordinator_options(1)
+    };
+    for name in ["mr-0-1", "mr-2-0"] {
         fs::write(name, "mine").expect("the write succeeds");
     }
-    run_word_count_job(coordinator::Options { keep: true, ..coordinator_options(1) })
-        .expect("the job succeeds");
-    assert_eq!(
-        place.file_names_except_inputs(),
-        ["mr-0-0", "mr-0-1", "mr-1-0", "mr-2-0", "mr-out-0", "old-mr-1-0"]
-    );
-    for name in ["mr-0-1", "mr-2-0", "old-mr-1-0"] {
+    let error = run_job_with_one_worker(keep(), app_that_writes_file("mr-1-0"), 1)
+        .expect_err("a name is taken");
+    assert!(error.to_string().contains("cannot keep mr-1-0"), "{error}");
+    assert_eq!(run_word_count_job(keep()).expect("the job is done").counts.attempts, 0);
+    remove_files(&["mr-0-0", "mr-out-0"]);
+    assert_refused(&place, keep(), "mr-1-0 already exists");
+    for name in ["mr-0-1", "mr-1-0", "mr-2-0"] {
         assert_eq!(fs::read(name).expect("the path exists"), b"mine", "{name}");
+    }
+}
+
+/// The coordinator fails after it has written `mr-out-0`, and removes only that.
+#[test]
+fn a_file_that_appears_while_a_job_runs_is_not_replaced() {
+    let place = JobDirectory::new();
+    let app = || app_that_writes_file("mr-out-1");
+    let distributed = || run_job_with_one_worker(coordinator_options(2), app(), 1).map(drop);
+    let sequential = || sequential::run(&*app(), &["a".into()], false);
+    for job in [&distributed as &dyn Fn() -> Result<()>, &sequential] {
+        let error = job().expect_err("a file is in the way").to_string();
+        assert!(error.contains("mr-out-1 already exists"), "{error}");
+        assert_eq!(place.file_names_except_inputs(), ["mr-out-1"]);
+        assert_eq!(result_lines(&place), ["mine"]);
+        fs::remove_file("mr-out-1").expect("the path exists");
     }
 }
 
@@ -227,7 +262,7 @@ fn a_job_from_an_earlier_release_adopts_only_its_own_files() {
             "{number} {folder}"
         );
         assert_eq!(place.file_names_except_inputs(), [theirs, "mr-out-0"]);
-        fs::remove_file(theirs).expect("the path exists");
+        remove_files(&[theirs, "mr-out-0"]);
     }
 }
 
@@ -337,43 +372,40 @@ fn interrupt_job_in_reduce_phase(place: &JobDirectory) -> String {
     names.find(|name| name.starts_with("mr-out-") && has_lines(name)).expect("a finished result")
 }
 
-/// Between two coordinators, a result is edited or truncated, and another is added. This is tried
-/// with the checkpoint format of the first release too.
+/// Between two coordinators, a result is edited or truncated, and another is added.
 #[test]
-fn a_resumed_job_repeats_changed_results_and_keeps_the_users_text() {
-    for (text, format) in [("my notes\n", b'4'), ("", b'4'), ("my notes\n", b'2')] {
+fn a_resumed_job_repeats_changed_results_only_if_it_may_overwrite_them() {
+    for text in ["my notes\n", ""] {
         let place = JobDirectory::new();
         let changed = interrupt_job_in_reduce_phase(&place);
-        let mut saved = fs::read("save").expect("the checkpoint is kept");
-        let at = saved.windows(7).position(|text| text == b"point 4").expect("a format number");
-        saved[at + 6] = format;
-        fs::write("save", saved).expect("the write succeeds");
         fs::write(&changed, text).expect("the write succeeds");
         fs::write("mr-out-10", "more notes\n").expect("the write succeeds");
-        run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
+        let message = format!("{changed} and mr-out-10 already exist");
+        assert_refused(&place, job_with_checkpoint(), &message);
+        run_word_count_job(overwriting(job_with_checkpoint())).expect("the job succeeds");
         assert_eq!(result_lines(&place), WORD_COUNTS, "{text:?}");
-        let kept = [&changed, "mr-out-10"].map(|name| fs::read_to_string(format!("old-{name}")));
-        assert_eq!(kept.map(|text| text.expect("the file is kept")), [text, "more notes\n"]);
     }
 }
 
 #[test]
 fn a_resumed_job_keeps_unchanged_results() {
-    let place = JobDirectory::new();
-    let finished = interrupt_job_in_reduce_phase(&place);
-    let modified = || fs::metadata(&finished).and_then(|file| file.modified()).expect("a result");
-    let before = modified();
-    run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
-    assert_eq!(result_lines(&place), WORD_COUNTS);
-    assert_eq!(modified(), before, "{finished} was written again");
+    for job in [job_with_checkpoint(), overwriting(job_with_checkpoint())] {
+        let place = JobDirectory::new();
+        let finished = interrupt_job_in_reduce_phase(&place);
+        let modified = || fs::metadata(&finished).and_then(|it| it.modified()).expect("a result");
+        let before = modified();
+        run_word_count_job(job).expect("the job succeeds");
+        assert_eq!(result_lines(&place), WORD_COUNTS);
+        assert_eq!(modified(), before, "{finished} was written again");
+    }
 }
 
 #[test]
-fn the_sequential_program_replaces_all_files_of_an_earlier_job() {
+fn the_sequential_program_can_overwrite_all_files_of_an_earlier_job() {
     let place = JobDirectory::new();
     interrupt_job_in_reduce_phase(&place);
     let mut program = Command::new(env!("CARGO_BIN_EXE_mrsequential"));
-    let notes = program.args(["wc", "a", "b"]).output().expect("a program").stderr;
+    let notes = program.args(["--overwrite", "wc", "a", "b"]).output().expect("a program").stderr;
     assert_eq!(result_lines(&place), WORD_COUNTS);
     assert_eq!(place.file_names_except_inputs(), ["mr-out-0", "save"]);
     let notes = String::from_utf8_lossy(&notes);
@@ -387,7 +419,7 @@ fn a_sequential_job_is_refused_while_another_job_runs() {
     let app = Functions {
         map: |_: &str, _: &[u8], emit: &mut Emit<'_>| {
             let word_count = apps::application("wc").expect("the application exists");
-            let is_refused = sequential::run(&*word_count, &["a".into()]).is_err();
+            let is_refused = sequential::run(&*word_count, &["a".into()], true).is_err();
             emit(if is_refused { "refused" } else { "accepted" }, "");
         },
         reduce: |_: &str, attempts: &Values| attempts.len().to_string(),
@@ -408,10 +440,11 @@ fn a_finished_job_does_not_resume_with_the_results_of_another_job() {
     let worker = Command::new(env!("CARGO_BIN_EXE_mrworker")).args(["--retry=20", "wc"]).status();
     kill(coordinator);
     assert!(worker.expect("a program").success());
-    let other = Command::new(env!("CARGO_BIN_EXE_mrsequential")).args(["wc", "a"]).status();
-    assert!(other.expect("a program").success());
+    let mut other = Command::new(env!("CARGO_BIN_EXE_mrsequential"));
+    assert!(other.args(["--overwrite", "wc", "a"]).status().expect("a program").success());
     let job = coordinator::Options { checkpoint: Some("save".into()), ..coordinator_options(1) };
-    run_word_count_job(job).expect("the job succeeds");
+    assert_refused(&place, job.clone(), "mr-out-0 already exists");
+    run_word_count_job(overwriting(job)).expect("the job succeeds");
     assert_eq!(result_lines(&place), WORD_COUNTS);
 }
 
@@ -441,8 +474,6 @@ fn run_earlier_job() {
     run_word_count_job(options).expect("the job succeeds");
 }
 
-const EARLIER_COUNTS: [&str; 2] = ["one 1", "two 2"];
-
 /// Starts a coordinator for both inputs in its own process, and returns it once it is listening.
 fn start_coordinator(options: &[&str]) -> Child {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mrcoordinator"));
@@ -461,33 +492,15 @@ fn kill(mut process: Child) {
     process.wait().expect("the process is a child of this test");
 }
 
-/// One job fails in its map phase, one fails after some of its results are finished, and one is
-/// killed. A user's file with the name of a result stays too.
+/// The job fails after some of its results are finished, and is resumed without `--overwrite`.
 #[test]
-fn earlier_results_survive_jobs_that_do_not_finish() {
+fn an_interrupted_overwrite_leaves_no_earlier_result() {
     let place = JobDirectory::new();
     run_earlier_job();
-    fs::write("mr-out-20", "").expect("the write succeeds");
-    let names = place.file_names_except_inputs();
-    run_job_with_one_worker(coordinator_options(10), app_that_deletes_second_input(), 1)
-        .expect_err("an input has gone");
-    fs::rename("lost", "b").expect("the path exists");
-    assert_eq!(result_lines(&place), EARLIER_COUNTS);
-    run_job_with_one_worker(coordinator_options(10), app_that_fails_in_reduce_phase(), 1)
-        .expect_err("a task fails");
-    assert_eq!(result_lines(&place), EARLIER_COUNTS);
-    assert_eq!(place.file_names_except_inputs(), names);
-    kill(start_coordinator(&[]));
-    assert_eq!(result_lines(&place), EARLIER_COUNTS);
-}
-
-#[test]
-fn a_resumed_job_replaces_earlier_results_only_when_it_is_done() {
-    let place = JobDirectory::new();
-    run_earlier_job();
-    run_job_with_one_worker(job_with_checkpoint(), app_that_fails_in_reduce_phase(), 1)
-        .expect_err("a task fails");
-    assert_eq!(result_lines(&place), EARLIER_COUNTS);
+    let job = overwriting(job_with_checkpoint());
+    run_job_with_one_worker(job, app_that_fails_in_reduce_phase(), 1).expect_err("a task fails");
+    let lines = result_lines(&place);
+    assert!(lines.iter().all(|line| WORD_COUNTS.contains(&&**line)), "{lines:?}");
     let summary = run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
     assert!(summary.counts.attempts < 10, "finished tasks ran again: {:?}", summary.counts);
     assert_eq!(result_lines(&place), WORD_COUNTS);
@@ -497,39 +510,16 @@ fn a_resumed_job_replaces_earlier_results_only_when_it_is_done() {
 /// The coordinator is killed as soon as the worker has exited, while it waits for another worker.
 /// If it has left its checkpoint, the next coordinator must finish without any worker.
 #[test]
-fn earlier_results_are_replaced_before_a_worker_exits() {
-    for options in [&["--workers=9"][..], &["--workers=9", "--checkpoint=save"]] {
-        let place = JobDirectory::new();
-        run_earlier_job();
-        let coordinator = start_coordinator(options);
-        let worker = Command::new(env!("CARGO_BIN_EXE_mrworker")).arg("wc").status();
-        kill(coordinator);
-        assert!(worker.expect("a program").success());
-        assert_eq!(result_lines(&place), WORD_COUNTS, "{options:?}");
-        if Path::new("save").exists() {
-            let summary = run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
-            assert_eq!(summary.counts.attempts, 0);
-            assert_eq!(result_lines(&place), WORD_COUNTS);
-        }
-    }
-}
-
-/// The test recreates the moment at which a coordinator has removed the earlier results, but has
-/// not moved the new ones out of the job's directory yet.
-#[test]
-fn a_resumed_job_finishes_replacing_earlier_results() {
+fn a_job_that_is_killed_after_its_last_task_repeats_nothing() {
     let place = JobDirectory::new();
-    run_earlier_job();
-    run_job_with_one_worker(job_with_checkpoint(), app_that_fails_in_reduce_phase(), 1)
-        .expect_err("a task fails");
-    let names = place.file_names_except_inputs();
-    for name in names.iter().filter(|name| name.starts_with("mr-out-")) {
-        fs::remove_file(name).expect("the path exists");
+    let coordinator = start_coordinator(&["--workers=9", "--checkpoint=save"]);
+    let worker = Command::new(env!("CARGO_BIN_EXE_mrworker")).arg("wc").status();
+    kill(coordinator);
+    assert!(worker.expect("a program").success());
+    if Path::new("save").exists() {
+        let summary = run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
+        assert_eq!(summary.counts.attempts, 0);
     }
-    let own = Path::new(names.iter().find(|name| name.starts_with("mr-job-")).expect("it stays"));
-    fs::write(own.join("publishing"), "").expect("the write succeeds");
-    let summary = run_word_count_job(job_with_checkpoint()).expect("the job succeeds");
-    assert!(summary.counts.attempts < 10, "finished tasks ran again: {:?}", summary.counts);
     assert_eq!(result_lines(&place), WORD_COUNTS);
 }
 
@@ -564,7 +554,7 @@ fn a_job_fails_on_input_that_is_not_the_text_that_its_application_needs() {
         fs::write("b", bytes).expect("the write succeeds");
         let app = || apps::application(name).expect("the application exists");
         let distributed = run_job_with_one_worker(coordinator_options(1), app(), 1).map(drop);
-        for ended in [distributed, sequential::run(&*app(), &["b".into()])] {
+        for ended in [distributed, sequential::run(&*app(), &["b".into()], false)] {
             let error = ended.expect_err(&format!("{name} on {bytes:?}")).to_string();
             let names_file = error.contains("b: ") || error.contains("b, line 2: ");
             assert!(names_file && error.contains("iconv"), "{error}");

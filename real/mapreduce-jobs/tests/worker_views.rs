@@ -265,7 +265,8 @@ fn a_worker_prints_a_note_if_a_combining_mark_splits_a_word() {
             ["plain 1", "re 1", "sume 1", "क 1", "त 1", "ब 1"]
         );
         for (app, has_note) in [("wc", true), ("indexer", true), ("grep:a", false)] {
-            let errors = directory.start(SEQUENTIAL_PROGRAM, &[app, "marks"]).expect_exit_code(0);
+            let arguments = ["--overwrite", app, "marks"];
+            let errors = directory.start(SEQUENTIAL_PROGRAM, &arguments).expect_exit_code(0);
             assert_eq!(errors.contains(EXPECTED_NOTE), has_note, "{app}: {errors}");
         }
     }

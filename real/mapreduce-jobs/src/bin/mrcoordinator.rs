@@ -14,8 +14,8 @@ use mapreduce_jobs::{Address, SOCKET_DEFAULT, Settings, command, coordinator};
 ///
 /// It assigns tasks to workers (`mrworker APP`, started in the same directory) and exits when all
 /// tasks are done. The results are then in mr-out-0, mr-out-1, … in the working directory, and
-/// `sort mr-out-*` shows them all. They replace the results of an earlier job only if this job
-/// succeeds. No other file is removed or overwritten.
+/// `sort mr-out-*` shows them all. If such files exist already, the job does not start, unless it
+/// wrote them before it was interrupted and now resumes, or you pass --overwrite.
 #[derive(Parser)]
 #[command(version, after_help = LIMITS_HELP)]
 struct Arguments {
@@ -34,6 +34,10 @@ struct Arguments {
     /// Save progress to FILE, so that a coordinator restarted with the same arguments can resume
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
+    /// Begin by deleting the files mr-out-N that are not this job's, the intermediate files that
+    /// other jobs have kept, and any file whose name --keep needs
+    #[arg(long)]
+    overwrite: bool,
     /// Accept workers whose executables differ, because you know that they compute the same results
     #[arg(long)]
     mix_builds: bool,
@@ -79,6 +83,7 @@ fn main() -> ExitCode {
             checkpoint: arguments.checkpoint,
             settings: Settings { timeout: arguments.timeout, ..Settings::default() },
             keep: arguments.keep,
+            overwrite: arguments.overwrite,
             journal: arguments.journal,
             workers: arguments.workers,
             mix_builds: arguments.mix_builds,

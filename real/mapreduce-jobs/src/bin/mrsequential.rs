@@ -17,11 +17,14 @@ struct Arguments {
     /// Input files
     #[arg(required = true)]
     files: Vec<PathBuf>,
+    /// Delete all files mr-out-N and kept intermediate files, instead of refusing to start
+    #[arg(long)]
+    overwrite: bool,
 }
 
 fn main() -> ExitCode {
     command::main(|arguments: Arguments| {
         let app = command::application(&arguments.app)?;
-        sequential::run(&*app, &arguments.files)
+        sequential::run(&*app, &arguments.files, arguments.overwrite)
     })
 }

@@ -30,6 +30,7 @@ fn server() -> (Arc<Server>, TempDir) {
         checkpoint: Some(folder.path().join("save")),
         settings: Settings::default(),
         keep: false,
+        overwrite: false,
         journal: None,
         workers: 0,
         mix_builds: false,

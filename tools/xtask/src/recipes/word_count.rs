@@ -43,7 +43,10 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
     fs::create_dir_all(&folder).map_err(|error| file_error(&folder, &error))?;
 
     let mut coordinator = programs.command("mrcoordinator");
-    coordinator.args(is_real.then_some("--json")).args(inputs).env("MR_WORKERS", "2");
+    if is_real {
+        coordinator.args(["--json", "--overwrite"]);
+    }
+    coordinator.args(inputs).env("MR_WORKERS", "2");
     let mut worker = programs.command("mrworker");
     worker.arg("wc").env("MR_THREADS", "1");
     let mut processes = Vec::new();

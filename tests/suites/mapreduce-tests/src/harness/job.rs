@@ -301,16 +301,7 @@ impl<S: Solution> Harness<S> {
 
     /// Removes all `mr-out*`.
     pub fn remove_outputs(&self) {
-        self.remove_files_matching(|name| name.starts_with("mr-out"));
-    }
-
-    /// Removes the result files `mr-out-N`, and leaves other files whose names start with `mr-out`.
-    pub fn remove_results(&self) {
-        self.remove_files_matching(is_result_file_name);
-    }
-
-    fn remove_files_matching(&self, unwanted: impl Fn(&str) -> bool) {
-        for name in self.file_names().iter().filter(|name| unwanted(name)) {
+        for name in self.file_names().iter().filter(|name| name.starts_with("mr-out")) {
             fs::remove_file(self.working_directory().join(name))
                 .expect("a listed file still exists");
         }
