@@ -125,8 +125,8 @@ async fn chained_jobs(sim: Sim) {
 }
 
 /// Goal: `mr-out-*` matches only the results of the latest job, and no file is lost unless the user
-/// asks for that. Method: the test runs a job with ten reduce tasks among the user's files. Jobs that
-/// cannot start must then change nothing, and one with `--overwrite` has three reduce tasks.
+/// asks for that. Method: the test runs a job with ten reduce tasks among the user's files. Jobs
+/// that cannot start must then change nothing, and one with `--overwrite` has three reduce tasks.
 async fn earlier_results_are_replaced_only_on_request(sim: Sim) {
     let rig = JobHarness::new(&sim, "earlier results");
     let first = rig.write_input("first", "a b c d e f g h i j\n");

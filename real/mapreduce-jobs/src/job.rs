@@ -71,7 +71,7 @@ impl Job {
                 .zip(checkpoint.as_ref())
                 .is_some_and(|(saved, checkpoint)| has_all_results(saved, checkpoint.modified()));
         let job = Self {
-            // A job that has ended gets a new ID, so that its old directory does not reappear empty.
+            // A job that has ended gets a new ID, so that its directory does not reappear empty.
             number: saved.as_ref().filter(|_| resumes).map_or_else(rand::random, |saved| saved.job),
             plan,
             splits,

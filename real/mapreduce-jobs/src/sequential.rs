@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Runs `app` over `files`, in their order, and writes `mr-out-0`. If `overwrite` is true, the
-/// results and kept intermediate files of an earlier job are removed once the new result is complete.
+/// results and kept intermediate files of an earlier job are removed once that is complete.
 ///
 /// # Errors
 /// Fails if another job is running in this directory, if results exist and `overwrite` is false, if

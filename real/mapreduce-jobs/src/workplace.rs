@@ -32,8 +32,8 @@ const LOCK_FILE: &str = "lock";
 const LOCK_FILE_CONTENTS: &str = "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
 /// The subdirectory for intermediate files.
 const INTERMEDIATE_FOLDER: &str = "intermediate";
-/// The subdirectory in which release 6c22908e *staged* a job's results, which means that they waited
-/// there to replace those of an earlier job.
+/// The subdirectory in which release 6c22908e *staged* a job's results, which means that they
+/// waited there to replace those of an earlier job.
 const STAGING_FOLDER: &str = "results";
 /// An empty file that release 6c22908e created when staged results began to leave that folder.
 const PUBLISHING_FILE: &str = "publishing";

@@ -39,7 +39,9 @@ fn a_job_resumes_beside_its_finished_result() {
 fn a_job_with_a_staged_result_resumes_once_the_earlier_results_may_go() {
     let folder = stored_data::unpack("6c22908e-mapreduce-staged");
     let earlier = result_lines(folder.path());
-    let refused = command(folder.path(), COORDINATOR, JOB).output().expect("the program starts");
+    // With this address, a coordinator that is not refused fails too, instead of waiting for ever.
+    let job = format!("--listen=no/such/folder {JOB}");
+    let refused = command(folder.path(), COORDINATOR, &job).output().expect("the program starts");
     let printed = String::from_utf8_lossy(&refused.stderr);
     assert!(printed.contains("mr-out-0 and 2 more files"), "{printed}");
     assert_eq!(result_lines(folder.path()), earlier);
