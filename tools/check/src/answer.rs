@@ -3,7 +3,9 @@
 use std::{io, time::Duration};
 
 use anyhow::{Context, Result};
-use linearizability::{Budget, Caption, Model, Operation, Report, Verdict, check, write_html};
+use linearizability::{
+    Budget, Caption, Limit, Model, Operation, Report, Verdict, check, write_html,
+};
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED, USAGE_ERROR},
     output::{print_line, print_note},
@@ -132,7 +134,13 @@ fn print_verdict<W: Translator>(
         }
         Verdict::Unknown => {
             let reason = match report.stopped_by {
-                Some(limit) => format!(": {limit}"),
+                Some(limit @ Limit::Memory) => {
+                    format!(": {limit}; raise it with `--memory`, which is {} MB", args.memory)
+                }
+                Some(limit @ Limit::Wall) => {
+                    format!(": {limit}; raise it with `--seconds`, which is {}", args.seconds)
+                }
+                Some(limit @ Limit::States) => format!(": {limit}"),
                 None if history.counts.succeeded == 0 => ": no operation succeeded".to_owned(),
                 None => String::new(),
             };

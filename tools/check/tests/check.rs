@@ -326,13 +326,13 @@ fn an_undecided_history_reports_the_limit_that_was_reached() {
     lines.push(
         r#"{"client":50,"op":"read","value":"never written","call":200,"return":201}"#.to_owned(),
     );
-    let (code, printed, _, _) =
-        run_lab_check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
-    assert_eq!(code, Some(5), "{printed}");
-    assert_contains_all(
-        &printed,
-        &["undecided: 31 operations on 1 keys: the memory limit is reached"],
-    );
+    for (option, value, limit) in [("--memory", "1", "memory"), ("--seconds", "0", "time")] {
+        let (code, printed, _, _) =
+            run_lab_check(lines.join("\n"), &["--model", "cas", option, value]);
+        assert_eq!(code, Some(5), "{printed}");
+        let verdict = format!("undecided: 31 operations on 1 keys: the {limit} limit is reached");
+        assert_contains_all(&printed, &[&verdict, &format!("raise it with `{option}`")]);
+    }
 }
 
 /// Goal: the help shows what a line looks like. Method: its example must be a valid line.
