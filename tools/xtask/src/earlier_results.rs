@@ -13,7 +13,6 @@ use std::{
 
 use crate::{
     assignment::Assignment,
-    original_files::read_text,
     result_files::{ReportFiles, STUDENT_FOLDER, is_our_archive},
 };
 
@@ -34,13 +33,22 @@ pub fn archive_name(assignment: &Assignment) -> String {
 /// Returns the names in the setting `labs` of a policy, from which an archive gets its name. Only
 /// `lab hand-in` has a full TOML parser, but these names are needed even if it cannot be built.
 pub fn labs_in_policy(file: &Path) -> Vec<String> {
-    // Names are ASCII, so this also reads UTF-16.
-    let text =
-        read_text(file).replace(['\0', char::REPLACEMENT_CHARACTER, '"', '\'', ' ', '\t'], "");
-    let lines = text.lines().filter_map(|line| line.split('#').next());
+    let text = decode(&fs::read(file).unwrap_or_default());
+    let text = text.replace(['\u{feff}', '"', '\'', ' ', '\t'], "");
+    let lines = text.split(['\r', '\n']).filter_map(|line| line.split('#').next());
     let rest: String = lines.skip_while(|line| !line.starts_with("labs=")).collect();
     let list = rest.split(['[', ']']).nth(1).unwrap_or_default();
     list.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect()
+}
+
+/// Decodes UTF-8, or UTF-16 with a byte order mark.
+fn decode(bytes: &[u8]) -> String {
+    let unit = match bytes {
+        [0xFF, 0xFE, ..] => u16::from_le_bytes,
+        [0xFE, 0xFF, ..] => u16::from_be_bytes,
+        _ => return String::from_utf8_lossy(bytes).into_owned(),
+    };
+    String::from_utf16_lossy(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>())
 }
 
 /// Returns a file of the user that a new `archive` would overwrite, or that moving the earlier
@@ -129,5 +137,23 @@ impl EarlierResults {
         }
         fs::remove_dir_all(&folder).ok();
         result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// In UTF-16, one byte of `上` is that of a line feed.
+    #[test]
+    fn the_labs_of_a_policy_are_found_in_every_encoding() {
+        let text = "\u{feff}# a policy\nlabs = [\n'3A', # 上 '3C',\n'3B']\n";
+        let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
+        let with_cr = text.replace('\n', "\r").into_bytes();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for bytes in [text.into(), with_cr, wide(u16::to_le_bytes), wide(u16::to_be_bytes)] {
+            fs::write(&file, &bytes).unwrap();
+            assert_eq!(labs_in_policy(file.path()), ["3A", "3B"], "{bytes:?}");
+        }
     }
 }
