@@ -52,12 +52,12 @@ pub trait Application: Send + Sync {
 
     /// Returns the function, if any, that may merge values of one key before they are written (§4.3
     /// of the paper). The reduce function then receives both merged and unmerged values, and must
-    /// produce the same result either way.
+    /// produce the same result either way. A solution of Lab 1 may ignore this method.
     fn combiner(&self) -> Option<Combiner> {
         None
     }
 
-    /// Returns where an input file may be cut, if a job splits large files.
+    /// Returns where an input file may be cut, if a job splits large files. Lab 1 does not.
     fn border(&self) -> Border {
         Border::Whole
     }
