@@ -106,6 +106,12 @@ pub(crate) const ELECTION: &[Milestone] = &[
                 statement: "An election timeout is long enough for one heartbeat to be lost.",
                 tests: &["TestLostHeartbeat"],
             },
+            Rule {
+                id: "first-heartbeat-at-once",
+                purpose: Purpose::Advice,
+                statement: "A new leader sends its first heartbeats at once.",
+                tests: &["TestFirstHeartbeat"],
+            },
         ],
     },
     Milestone {

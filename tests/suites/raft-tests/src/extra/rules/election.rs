@@ -1,5 +1,7 @@
 //! The checks of the rules of leader election.
 
+use std::time::Duration;
+
 use raft_storage::Term;
 use simulator::{Case, Sim, cases};
 
@@ -26,6 +28,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "2C" Alias "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2a "Test (2C): a candidate learns of a much newer term";
     "2A" Alias "TestVoterHearsLeader2A" candidate_follows_leader_2a "Test (2A): a candidate hears from the leader";
     "2A" Extra "TestLostHeartbeat2A" timeout_outlasts_lost_heartbeat_2a "Test (2A): a follower misses one heartbeat";
+    "2A" Extra "TestFirstHeartbeat2A" new_leader_announces_itself_2a "Test (2A): the first heartbeat of a new leader";
 };
 
 /// A server that is restarted at this interval starts no election, unless it does so at once.
@@ -284,6 +287,25 @@ async fn timeout_outlasts_lost_heartbeat_2a(sim: Sim) {
     cfg.tell(format!("Server {follower} got a heartbeat, and missed the next one."));
     cfg.sleep_ms(200 - ROUND_TRIP_MS).await;
     cfg.require_rule(cfg.state(follower).0 == term, "It started an election within 200 ms.");
+    cfg.end("");
+}
+
+/// Goal: a new leader sends heartbeats as soon as it has won (Figure 2, *Leaders*).
+/// Method: every message takes 10 ms, so the test sees the leader before any heartbeat arrives. A
+/// further request must reach each other server within 50 ms.
+/// Error: the first heartbeat waits for a timer, so another server may start an election meanwhile.
+async fn new_leader_announces_itself_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    cfg.net().delay_by(|_| Some(Duration::from_millis(10)));
+    let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
+    let before = [0, 1, 2].map(|i| cfg.rpc_count(i));
+    cfg.sleep_ms(50).await;
+    cfg.skip_unless(cfg.state(leader) == (term, true), "the new leader did not last for 50 ms");
+    cfg.tell(format!("Server {leader} won the election of term {term}."));
+    for i in (0..3).filter(|&i| i != leader) {
+        let has_heard = cfg.rpc_count(i) > before[i];
+        cfg.require_rule(has_heard, format!("No request reached server {i} in the next 50 ms."));
+    }
     cfg.end("");
 }
 
