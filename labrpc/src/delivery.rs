@@ -286,13 +286,18 @@ async fn is_dropped_while_held(
     direction: MessageDirection,
     bytes: &[u8],
 ) -> bool {
-    let (delay, held) = {
+    let (failure, delay, held) = {
         let mut state = shared.lock_state();
-        let is_reply = direction == MessageDirection::Reply;
-        let delay =
-            state.delay.as_ref().and_then(|delay| delay(state.message(call.end, bytes, is_reply)));
-        (delay, state.release_signal_if_held(call.end, direction))
+        let message = || state.message(call.end, bytes, direction == MessageDirection::Reply);
+        let delay = state.delay.as_ref().and_then(|delay| delay(message()));
+        let is_lost = state.is_lost.as_ref().is_some_and(|is_lost| is_lost(message()));
+        let failure = is_lost.then(|| state.failure_delay(&call.name, false));
+        (failure, delay, state.release_signal_if_held(call.end, direction))
     };
+    if let Some(failure) = failure {
+        sleep_or_yield(failure).await;
+        return true;
+    }
     if let Some(delay) = delay {
         record_held(call.id, delay);
         sleep(delay).await;

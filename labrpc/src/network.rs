@@ -290,6 +290,12 @@ impl Network {
         self.shared.lock_state().delay = Some(Box::new(delay));
     }
 
+    /// Drops every later request and reply for which `is_lost` returns true. Its call fails after
+    /// the same delay as a call to a crashed server. `is_lost` must not use the network.
+    pub fn lose_if(&self, is_lost: impl Fn(Message<'_>) -> bool + Send + Sync + 'static) {
+        self.shared.lock_state().is_lost = Some(Box::new(is_lost));
+    }
+
     /// Releases the held messages of this end, and stops holding new ones.
     pub fn release(&self, end: impl Display) {
         let (requests, replies) =

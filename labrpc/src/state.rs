@@ -34,6 +34,9 @@ const USUAL_FAILURE_DELAY: Duration = Duration::from_millis(50);
 /// A callback that returns how long a message is held.
 type DelayCallback = Box<dyn Fn(Message<'_>) -> Option<Duration> + Send + Sync>;
 
+/// A callback that returns whether a message is lost.
+type LossCallback = Box<dyn Fn(Message<'_>) -> bool + Send + Sync>;
+
 /// The state that all clones of a network share with its ends and its calls.
 pub(crate) struct Shared {
     pub(crate) total_bytes: AtomicU64,
@@ -51,6 +54,7 @@ pub(crate) struct State {
     pub(crate) chooser: Option<Arc<dyn Chooser>>,
     pub(crate) reader: Option<MessageTraceCallback>,
     pub(crate) delay: Option<DelayCallback>,
+    pub(crate) is_lost: Option<LossCallback>,
     pub(crate) modes: FaultModes,
     pub(crate) closed: bool,
     /// The number of requests accepted so far.
@@ -113,6 +117,7 @@ impl Shared {
             chooser: None,
             reader: None,
             delay: None,
+            is_lost: None,
             modes: FaultModes::default(),
             closed: false,
             calls: 0,

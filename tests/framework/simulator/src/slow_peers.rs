@@ -1,4 +1,5 @@
-//! Makes a solution's timeouts fire, by running a short script with each of its messages slow.
+//! Makes a solution's timeouts fire, and uses up its retries, by running a short script with each
+//! of its messages slow.
 //!
 //! Random delays rarely find a bug in the arm of a `timeout`. The next attempt usually meets another
 //! fault, whose correct handling hides the bug. So the slowness is the only fault here.
@@ -37,6 +38,9 @@ pub enum Slow {
     Message,
     /// All messages to and from its server's group, on the watched links.
     Group,
+    /// The same messages, but they are lost, so that calls keep failing as if the group had
+    /// crashed. Only this uses up the retries of a caller without timeouts.
+    Outage,
     /// The replies within its server's group, so the group commits nothing. Only requests count as
     /// positions.
     Commits,
@@ -52,27 +56,35 @@ pub struct SlowPeers {
 type Script<'a> = dyn Fn(SlowRound) -> BoxFuture<'a, ()> + Sync + 'a;
 
 impl SlowPeers {
-    /// Takes over the delays of `net`. Skips the test on the real clock.
+    /// Takes over the delays and the chosen losses of `net`. Skips the test on the real clock.
     pub fn new(sim: &Sim, net: &Network) -> Self {
         if sim.clock() == Clock::Real {
             sim.skip("this test holds messages for ten seconds, so it needs the virtual clock");
         }
         let rounds = Arc::<Lock<Vec<SlowRound>>>::default();
         let watching = Arc::downgrade(&rounds);
-        net.delay_by(move |message| {
-            let delay = |round: &SlowRound| round.state.lock().delay_of(message);
+        // Each round counts the messages, so only one of the two callbacks may ask it.
+        let longest_delay = move |message: Message<'_>, is_outage: bool| {
+            let delay = |round: &SlowRound| {
+                let mut state = round.state.lock();
+                ((state.slow == Slow::Outage) == is_outage).then(|| state.delay_of(message))?
+            };
             watching.upgrade()?.lock().iter().filter_map(delay).max()
-        });
+        };
+        let outage = longest_delay.clone();
+        net.lose_if(move |message| outage(message, true).is_some());
+        net.delay_by(move |message| longest_delay(message, false));
         SlowPeers { sim: sim.clone(), rounds }
     }
 
     /// Runs `script` once for each of its messages, and holds that message. In further rounds, the
-    /// message's group falls silent instead; four consecutive seeds try every message for that. All
-    /// rounds run at once, so each needs its own client and its own data.
+    /// message's group falls silent instead, or has an outage; four consecutive seeds try every
+    /// message for that. All rounds run at once, so each needs its own client and its own data.
     pub async fn run_at_once(&self, script: &Script<'_>) {
         let count = self.count_positions(Slow::Message, script).await;
         let messages = (0..count).map(|position| (Slow::Message, position));
-        let groups = self.share_of_seed(count).into_iter().map(|position| (Slow::Group, position));
+        let share = self.share_of_seed(count).into_iter();
+        let groups = share.flat_map(|position| [(Slow::Group, position), (Slow::Outage, position)]);
         let run = |(slow, position)| self.run_round(slow, Some(position), script);
         join_all(messages.chain(groups).map(run)).await;
     }
@@ -175,7 +187,7 @@ impl RoundState {
         let in_group = [caller, server].map(|name| group_of(name) == group);
         let is_held = match self.slow {
             Slow::Message => is_chosen,
-            Slow::Group => is_watched && in_group.contains(&true),
+            Slow::Group | Slow::Outage => is_watched && in_group.contains(&true),
             Slow::Commits => is_reply && in_group == [true; 2],
         };
         // The messages arrive over half a second, because a burst would be a fault of its own.
@@ -194,6 +206,9 @@ impl RoundState {
             Slow::Group => format!(
                 "A {message} was held for {HOLD_TIME:?}, and further attempts were held until then"
             ),
+            Slow::Outage => {
+                format!("A {message} was lost, and so were further attempts for {HOLD_TIME:?}")
+            }
             Slow::Commits => format!(
                 "After a {message}, the servers' replies to each other were held for {HOLD_TIME:?}"
             ),
