@@ -81,7 +81,8 @@ pub(crate) const PUTS: &[Milestone] = &[
             Rule {
                 id: "kvsrv1-slow-server",
                 purpose: Purpose::Safety,
-                statement: "Calls return the right results, however long a message takes.",
+                statement: "Calls return the right results, however long a message or an outage \
+                            takes.",
                 tests: &["TestSlowServer"],
             },
         ],
@@ -144,7 +145,7 @@ pub(crate) const LOCK: &[Milestone] = &[
     Milestone {
         title: "The lock copes with uncertain Puts",
         task: "When a Put returns Error::Maybe, let acquire find out whether it holds the lock. \
-               Make sure that release never frees a lock that another client has taken since.",
+               If another client has taken the lock since, release must return without freeing it.",
         section: "the-lock-copes-with-uncertain-puts",
         rules: &[
             Rule {
@@ -170,7 +171,8 @@ pub(crate) const LOCK: &[Milestone] = &[
             Rule {
                 id: "lock-slow-server",
                 purpose: Purpose::Safety,
-                statement: "Clients hold the lock one at a time, however long a message takes.",
+                statement: "Clients hold the lock one at a time, however long a message or an \
+                            outage takes.",
                 tests: &["TestLockSlowServer"],
             },
         ],

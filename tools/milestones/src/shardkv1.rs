@@ -97,7 +97,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         title: "A Put that meets a freeze is not lost",
         task: "Let a group refuse requests for a shard that it does not serve, and let the clerk \
                then query again and retry. Decide about Puts and steps when they are applied. \
-               Snapshots must keep the state of each shard.",
+               Each shard must keep its state across a restart, with or without a snapshot.",
         section: "a-put-that-meets-a-freeze-is-not-lost",
         rules: &[
             Rule {
@@ -125,6 +125,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A frozen shard answers no Get once its new group can accept a Put.",
                 tests: &["TestGetAfterFreeze5A"],
+            },
+            Rule {
+                id: "shardkv1-first-shards-kept",
+                purpose: Purpose::Progress,
+                statement: "The first group still serves its shards after a restart without a \
+                            snapshot.",
+                tests: &["TestFirstGroupRestart5A"],
             },
             Rule {
                 id: "shardkv1-step-decided-in-apply",
@@ -164,8 +171,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-slow-servers",
                 purpose: Purpose::Safety,
-                statement: "Calls return the right results, however long a message or a commit \
-                            takes.",
+                statement: "Calls return the right results, however long a message, a commit or \
+                            an outage takes.",
                 tests: &["TestSlowServers5A"],
             },
         ],
@@ -276,7 +283,7 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
             purpose: Purpose::CourseTests,
             statement: "A change waits for a group that is down, and completes within two seconds \
                         after its restart.",
-            tests: &["TestJoinLeave5B"],
+            tests: &["TestJoinLeave5B", "TestLongOutage5B"],
         }],
     },
 ];

@@ -289,6 +289,10 @@ causes! {
         "release returned, but the key still holds the value that acquire wrote",
         "Before it returns, release must complete a Put that overwrites that value, with the \
          key's current version.";
+    release_waits_for_next_holder(holder), Waiting =>
+        "release keeps reading the key, although {holder} has taken the lock since",
+        "Another client may take the lock as soon as it is free, so release must not wait until it \
+         sees the lock free. ErrMaybe means that an earlier attempt has freed it.";
 
     // A call of `submit` has a wrong result.
     submit_gives_up_in_minority(), EarlyReturn =>
@@ -436,6 +440,11 @@ causes! {
         "no shard has moved and the leader of group {gid} replies, but the clerk keeps asking",
         "If that reply is a refusal, the first group must serve all shards from its start. \
          Otherwise the clerk must return the result.";
+    first_shards_lost_in_restart(gid, shard), Waiting =>
+        "group {gid} served shard {shard}, which has never moved, but not since its leader \
+         restarted without a snapshot",
+        "A restarted server applies its log to its initial state. So the first group must begin \
+         with all shards at every start, even if its storage is not empty.";
     published_before_install(shard, gid), Waiting =>
         "the published configuration gives shard {shard} to group {gid}, but that group has \
          committed no install of this key",

@@ -191,8 +191,8 @@ impl Evidence<'_> {
             findings.add_line(one.returned_at()?, one.describe());
             return Some(causes::lock_repeats_version());
         }
-        let read = steps.last().filter(|_| method.acquired_lock().is_some())?;
-        if read.outcome()? == Outcome::NoKey && puts.is_empty() {
+        let (read, is_release) = (steps.last()?, method.released_lock().is_some());
+        if read.outcome()? == Outcome::NoKey && puts.is_empty() && !is_release {
             return Some(causes::lock_key_never_created());
         }
         let claim = self.calls.iter().rfind(|put| {
@@ -202,6 +202,12 @@ impl Evidence<'_> {
         })?;
         let holder = self.calls.iter().find(|holder| holder.has_made(claim))?;
         self.describe_lock_call(holder, findings);
+        if is_release {
+            let is_taken = holder.acquired_lock() == method.released_lock()
+                && holder.returned_at() > Some(method.at)
+                && read.at.micros + STUCK_CALL_MICROS_MIN > self.end.micros;
+            return is_taken.then(|| causes::release_waits_for_next_holder(holder.lock_user()));
+        }
         if holder.at == method.at {
             let is_rival =
                 |put: &Call<'_>| put.client != claim.client && read.has_read_value_of(put);

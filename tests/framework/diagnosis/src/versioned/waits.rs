@@ -229,6 +229,17 @@ impl Evidence<'_> {
         };
         let has_key =
             self.calls.iter().any(|other| other.key == call.key && other.resulting_version() > 0);
+        let start = self.last_crash_event(leader).filter(|(_, kind)| *kind == EventKind::Starts);
+        if let Some((start, _)) = start
+            && self.shards.owner(u64::MAX, shard) == gid
+            && self.shards.moves(shard).is_empty()
+            && copies.is_empty()
+            && is_served_after(self.moment_of_event(0))
+            && !is_served_after(start)
+        {
+            findings.add_line(start, format!("{leader} restarts without a snapshot"));
+            return Some(causes::first_shards_lost_in_restart(gid, shard));
+        }
         match copies.last() {
             None if self.calls.iter().all(|call| !call.is_change() && call.outcome().is_none()) => {
                 Some(causes::first_group_serves_nothing(gid))

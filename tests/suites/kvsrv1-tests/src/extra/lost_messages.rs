@@ -1,6 +1,7 @@
 //! Extra tests that lose one chosen message of a clerk or a lock.
 
 use std::{
+    pin::pin,
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
@@ -289,36 +290,37 @@ pub(crate) async fn hold_lock(
 }
 
 /// The reply to a release is lost, and a second client takes the lock before the first one retries.
-/// A third client must then wait.
+/// That release must return while the second client holds the lock, and a third client must wait.
 async fn lock_late_release(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let [mut first, mut second, mut third] =
         [(); 3].map(|()| FaultyClerk::with_lock(&tester, "lock"));
     tester.expect_return("acquire", first.1.acquire(&mut first.0)).await;
     let started = first.0.inject(Fault::ReplyLost);
-    let has_released = AtomicBool::new(false);
     let take_over = async {
         let is_lost = started.await;
         sleep(HOLD_DURATION / 4).await;
         tester.expect_return("acquire", second.1.acquire(&mut second.0)).await;
-        if !is_lost || has_released.load(Ordering::Relaxed) {
-            sim.skip("no second client took the lock while release was waiting for its Put");
-        }
-        sleep(WAIT_DURATION).await;
-        let mut acquire = Box::pin(third.1.acquire(&mut third.0));
-        sim.check_rule(
-            timeout(WAIT_DURATION, &mut acquire).await.is_err(),
-            "The reply to the Put of a release was lost, and a second client took the lock. A \
-             third client's acquire then returned too, so two clients hold the lock.",
-        );
-        let release = tester.expect_return("release", second.1.release(&mut second.0));
-        tokio::join!(biased; release, tester.expect_return("acquire", acquire));
-        tester.expect_return("release", third.1.release(&mut third.0)).await;
+        is_lost
     };
-    let release = async {
-        tester.expect_return("release", first.1.release(&mut first.0)).await;
-        has_released.store(true, Ordering::Relaxed);
-    };
-    tokio::join!(biased; release, take_over);
+    let mut release = pin!(first.1.release(&mut first.0));
+    if !tokio::select! { biased; () = &mut release => false, is_lost = take_over => is_lost } {
+        sim.skip("no second client took the lock while release was waiting for its Put");
+    }
+    let story = "The reply to the Put of a release was lost, and a second client took the lock.";
+    let judging = sim.judge_other_rule("lock-survives-maybe");
+    tester.expect_return(&format!("{story} The first client's release"), release).await;
+    drop(judging);
+    sleep(WAIT_DURATION).await;
+    let mut acquire = Box::pin(third.1.acquire(&mut third.0));
+    sim.check_rule(
+        timeout(WAIT_DURATION, &mut acquire).await.is_err(),
+        format!(
+            "{story} A third client's acquire then returned too, so two clients hold the lock."
+        ),
+    );
+    let release = tester.expect_return("release", second.1.release(&mut second.0));
+    tokio::join!(biased; release, tester.expect_return("acquire", acquire));
+    tester.expect_return("release", third.1.release(&mut third.0)).await;
     tester.end_section();
 }

@@ -31,8 +31,8 @@ async fn lost_replies_5a(sim: Sim) {
 }
 
 /// Each request and each reply of some Puts and Gets is held for ten seconds in turn. Then the
-/// servers are silent, or cannot commit, for that long. An attempt that has timed out may have been
-/// executed, or may be executed later.
+/// servers are silent, are unreachable, or cannot commit, for that long. The clerk must not give
+/// up. An attempt that has timed out may have been executed, or may be executed later.
 async fn slow_servers_5a(sim: Sim) {
     let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     harness.group(1).check_slow_calls(|| harness.make_client(), UncertainPut::MayBeAbandoned).await;

@@ -17,6 +17,7 @@ pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestPutAfterFreeze5A" put_after_freeze_5a "Test (5A): a Put arrives after the freeze of its shard";
     "shardkv1" Extra "TestPutDuringFreeze5A" put_during_freeze_5a "Test (5A): a Put arrives while a freeze is being committed";
     "shardkv1" Extra "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
+    "shardkv1" Extra "TestFirstGroupRestart5A" first_group_restart_5a "Test (5A): the first group restarts without a snapshot";
     "shardkv1" Extra "TestMoveAfterRestart5A" move_after_restart_5a "Test (5A): a move is the first request after a restart";
 };
 
@@ -202,6 +203,17 @@ async fn begin_leave_without_commits(fixture: &mut Fixture) -> (Change, Vec<Stri
         .expect_return("The controller's search for the old group's leader", arrival)
         .await;
     (change, links)
+}
+
+/// Group 1 restarts without a snapshot before any shard has moved, and must still serve its keys.
+/// No log entry has given it those shards, so they must be part of its state at every start.
+async fn first_group_restart_5a(sim: Sim) {
+    let mut fixture = Fixture::start_without_changes(&sim, None).await;
+    fixture.check_keys_with_story("No shard has moved.").await;
+    fixture.restart_groups().await;
+    let _judging = sim.judge_rule();
+    fixture.check_keys_with_story("No shard has moved, and group 1 restarted.").await;
+    fixture.tester.end_section();
 }
 
 /// A restarted group applies its log only when it commits a new entry, so its state is out of date

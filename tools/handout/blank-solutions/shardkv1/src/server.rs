@@ -26,8 +26,9 @@ pub struct ShardServer {
 
 impl ShardServer {
     /// Starts a server of group `gid` from the state in `persister`, and returns immediately. The
-    /// other arguments are those of `Rsm::make`. Group `shardcfg::FIRST_GID` initially serves all
-    /// shards, and every other group none.
+    /// other arguments are those of `Rsm::make`. At every start, including a restart, group
+    /// `shardcfg::FIRST_GID` begins with all shards, and every other group with none. A snapshot
+    /// then replaces that state, and the log is applied to it.
     pub fn start(
         gid: Gid,
         peers: Vec<RaftEnd>,

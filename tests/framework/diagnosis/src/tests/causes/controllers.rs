@@ -163,6 +163,7 @@ fn refused_shards() -> Runs {
     let unmoved = |mut run: TraceBuilder| {
         run.add_leader_log_state(OLD_OWNER, 1, 0, (0, 0)).end_with_refused_get(OLD_OWNER)
     };
+    let restarted = || sharded_run().put(OLD_OWNER, "first", 0).start(OLD_OWNER).clone();
     // The clerk ignores the new owner's correct reply.
     let mut served = frozen_run();
     served.install(&first_copy()).publish().begin_get().wait();
@@ -176,6 +177,8 @@ fn refused_shards() -> Runs {
         ("first_group_serves_nothing", unmoved(sharded_run())),
         (NO_CAUSE, unmoved(sharded_run().put(OLD_OWNER, "first", 0).clone())),
         (NO_CAUSE, served.fail(Symptom::Waiting)),
+        ("first_shards_lost_in_restart", unmoved(restarted())),
+        (NO_CAUSE, unmoved(restarted().put(OLD_OWNER, "second", 1).clone())),
     ]
 }
 

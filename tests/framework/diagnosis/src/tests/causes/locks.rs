@@ -95,6 +95,16 @@ fn stuck_locks() -> Runs {
         WrongVersion,
     );
     let (taken, own) = (Found("rival", 1), Found("own", 1));
+    let releasing = || {
+        first()
+            .write_lock(CLIENT, "own", 0, Done)
+            .finish_lock_call(CLIENT)
+            .begin_release(CLIENT)
+            .clone()
+    };
+    let mut overtaken = releasing();
+    overtaken.write_lock(CLIENT, "", 1, Maybe).begin_acquire(RIVAL, "l");
+    overtaken.write_lock(RIVAL, "rival", 2, Done).finish_lock_call(RIVAL);
     vec![
         // The rival still holds the lock.
         (NO_CAUSE, poll(held_run().begin_acquire(CLIENT, "l"), taken)),
@@ -110,6 +120,9 @@ fn stuck_locks() -> Runs {
         ("lock_key_never_created", poll(&mut first(), NoKey)),
         ("acquire_waits_for_itself", poll(&mut uncertain(), own)),
         ("lock_id_not_unique", poll(uncertain().write_lock(RIVAL, "own", 0, WrongVersion), own)),
+        ("release_waits_for_next_holder", poll(&mut overtaken, Found("rival", 3))),
+        // The client still holds the lock itself.
+        (NO_CAUSE, poll(&mut releasing(), own)),
     ]
 }
 

@@ -436,8 +436,8 @@ async fn reported_leader_4b(sim: Sim) {
 }
 
 /// Each request and each reply of some Puts and Gets is held for ten seconds in turn. Then the
-/// servers are silent, or cannot commit, for that long. An attempt that has timed out may have been
-/// executed, or may be executed later.
+/// servers are silent, are unreachable, or cannot commit, for that long. The clerk must not give
+/// up. An attempt that has timed out may have been executed, or may be executed later.
 async fn slow_servers_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
     service.group.check_slow_calls(|| service.create_client(), UncertainPut::HasHappened).await;

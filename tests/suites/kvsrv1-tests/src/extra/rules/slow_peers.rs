@@ -76,7 +76,8 @@ impl<C: KvClerk> Client<C> {
 }
 
 /// Each request and each reply of some Puts and Gets is held for ten seconds in turn. A clerk that
-/// stops waiting must treat that attempt like one whose RPC has failed.
+/// stops waiting must treat that attempt like one whose RPC has failed. Then all attempts fail for
+/// that long, and the clerk must not give up.
 async fn slow_server(sim: Sim) {
     let tester = &Tester::with_server(&sim, Reliable, Latency::Slow);
     let script = async |round| {
@@ -86,8 +87,8 @@ async fn slow_server(sim: Sim) {
     tester.end_section();
 }
 
-/// Each message of one client's `acquire` and `release` is held for ten seconds in turn. A second
-/// client takes the lock meanwhile if it can, and holds it until after that message has arrived.
+/// Each message of one client's `acquire` and `release` is held for ten seconds in turn, or is lost
+/// for that long. A second client takes the lock meanwhile if it can, and outlasts that fault.
 async fn lock_slow_server(sim: Sim) {
     let tester = &Tester::with_server(&sim, Reliable, Latency::Slow);
     let slow = SlowPeers::new(&sim, tester.net());

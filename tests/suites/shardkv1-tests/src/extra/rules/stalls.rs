@@ -1,7 +1,11 @@
-//! Checks that stall a controller before each of its requests in turn, while others replace it.
+//! Checks that stall a controller, either at a group that is down, or before each of its requests
+//! in turn while others replace it.
+
+use std::time::Duration;
 
 use kvsrv1_tests::SERVER_NAME;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
+use tokio::time::timeout;
 
 use crate::extra::{
     controllers::resume_replaced_controller,
@@ -10,6 +14,7 @@ use crate::extra::{
 };
 
 pub(crate) const CASES: &[Case] = cases! {
+    "shardkv1" Extra "TestLongOutage5B" long_outage_5b "Test (5B): a group is down for ten seconds during a change";
     "shardkv1" Extra "TestStalledController5C" stalled_controller_5c "Test (5C): a controller stalls before each request, and later changes follow";
     "shardkv1" Extra "TestStalledLeave5C" stalled_leave_5c "Test (5C): a controller stalls before each request of the last change";
 };
@@ -23,6 +28,36 @@ enum Sequel {
     AnotherChange,
     /// The change is a leave, and they shut its group down.
     Shutdown,
+}
+
+/// The old or the new group of a shard is down for ten seconds. `change_config_to`, or a
+/// successor's `init_controller`, must wait that long, and then complete the change with all keys.
+async fn long_outage_5b(sim: Sim) {
+    const OUTAGE: Duration = Duration::from_secs(10);
+    let mut fixture = Fixture::start_without_changes(&sim, None).await;
+    fixture.initializes_controllers = true;
+    fixture.move_only_one_shard();
+    let (gid, is_successor) = ([1, 2][sim.variant(2)], sim.variant(4) >= 2);
+    fixture.harness.group(gid).shutdown();
+    let (mut change, _) = begin_stalling_call(&mut fixture, is_successor, usize::MAX).await;
+    let method = if is_successor { "init_controller" } else { "change_config_to" };
+    let story =
+        format!("Group {gid} was down while {method} moved a shard from group 1 to group 2.");
+    let _judging = sim.judge_rule();
+    if timeout(OUTAGE, &mut change.call).await.is_ok() {
+        let num = fixture.observer.query().await.num;
+        let message = format!("{story} That call returned, and configuration {num} is current.");
+        sim.fail_with_symptom(Symptom::EarlyReturn, message);
+    }
+    fixture.harness.start_group(gid).await;
+    let story = format!("{story} That group restarted after {OUTAGE:?}.");
+    // The pause between a controller's attempts may have kept growing.
+    let has_returned = timeout(4 * OUTAGE, &mut change.call).await.is_ok();
+    let message = format!("{story} The call did not return within a further {:?}.", 4 * OUTAGE);
+    sim.check_with_symptom(Symptom::Waiting, has_returned, message);
+    fixture.check_published(&change.config).await;
+    fixture.check_keys_with_story(&story).await;
+    fixture.tester.end_section();
 }
 
 /// A controller stalls before its first request, the next one before its second, and so on. Others
