@@ -109,8 +109,8 @@ pub(crate) const SERVICE: &[Milestone] = &[
             Rule {
                 id: "kv-slow-servers",
                 purpose: Purpose::Safety,
-                statement: "Calls return the right results, however long a message or a commit \
-                            takes.",
+                statement: "Calls return the right results, however long a message, a commit or \
+                            an outage takes.",
                 tests: &["TestSlowServers3A"],
             },
         ],

@@ -115,8 +115,8 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
             Rule {
                 id: "ctrler-slow-servers",
                 purpose: Purpose::Safety,
-                statement: "Calls return the right results, however long a message or a commit \
-                            takes.",
+                statement: "Calls return the right results, however long a message, a commit or \
+                            an outage takes.",
                 tests: &["TestSlowServers4A"],
             },
             Rule {

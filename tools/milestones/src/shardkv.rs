@@ -33,8 +33,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shard-slow-servers",
                 purpose: Purpose::Safety,
-                statement: "Calls return the right results, however long a message or a commit \
-                            takes.",
+                statement: "Calls return the right results, however long a message, a commit or \
+                            an outage takes.",
                 tests: &["TestSlowGroup4B"],
             },
             Rule {
@@ -261,9 +261,14 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shard-slow-transfer",
                 purpose: Purpose::Safety,
-                statement: "A transfer loses no write, however long a message, a group or the \
-                            controller takes.",
-                tests: &["TestSlowTransfer4B", "TestSilentPeer4B", "TestSlowController4B"],
+                statement: "A transfer ends and loses no write, however long a message, a group or \
+                            the controller takes.",
+                tests: &[
+                    "TestSlowTransfer4B",
+                    "TestSilentPeer4B",
+                    "TestLongOutage4B",
+                    "TestSlowController4B",
+                ],
             },
             Rule {
                 id: "shard-restored-at-any-stage",

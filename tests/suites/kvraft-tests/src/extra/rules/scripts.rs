@@ -21,8 +21,9 @@ pub(crate) const CASES: &[Case] = cases! {
 
 /// Goal: a timeout in the clerk or in a handler changes no result.
 /// Method: each request and each reply of a few calls is held for ten seconds in turn. Then the
-/// servers are silent, or cannot commit, for that long.
-/// Error: after a timeout, the clerk returns or takes a new serial number, or the handler answers.
+/// servers are silent, are unreachable, or cannot commit, for that long.
+/// Error: after a timeout or many failed attempts, the clerk returns or takes a new serial number.
+/// Or the handler answers after a timeout.
 async fn slow_servers_3a(sim: Sim) {
     let Stage { cfg, .. } = &Stage::start(&sim, None).await;
     let slow = SlowPeers::new(&sim, cfg.net());

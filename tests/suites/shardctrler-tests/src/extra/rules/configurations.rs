@@ -398,13 +398,16 @@ async fn change_at_old_leader_4a(sim: Sim) {
 
 /// Goal: a timeout in the clerk or in a handler changes no result.
 /// Method: each request and each reply of a Join, a Move, a Query and a Leave is held for ten
-/// seconds in turn. Then the servers are silent, or cannot commit, for that long.
-/// Error: after a timeout, the clerk returns or takes a new serial number, or the handler answers.
+/// seconds in turn. Then the servers are silent, are unreachable, or cannot commit, for that long.
+/// Error: after a timeout or many failed attempts, the clerk returns or takes a new serial number.
+/// Or the handler answers after a timeout.
 async fn slow_servers_4a(sim: Sim) {
     let mut stage = Stage::start(&sim);
     stage.change(&Join(vec![1])).await;
     let (cfg, slow) = (&stage.cfg, SlowPeers::new(&sim, &stage.cfg.cluster().net));
-    for (kind, rounds) in [(Slow::Message, 4), (Slow::Group, 1), (Slow::Commits, 1)] {
+    for (kind, rounds) in
+        [(Slow::Message, 4), (Slow::Group, 1), (Slow::Outage, 1), (Slow::Commits, 1)]
+    {
         slow.run_sample(kind, rounds, &|round| Box::pin(check_slow_calls(cfg, round))).await;
     }
     cfg.finish_test();

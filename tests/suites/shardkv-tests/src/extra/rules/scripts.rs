@@ -18,14 +18,16 @@ pub(crate) const CASES: &[Case] = cases! {
     "4B" Extra "TestSlowGroup4B" slow_group_4b "Test: each message of a clerk takes ten seconds";
     "4B" Extra "TestSlowTransfer4B" slow_transfer_4b "Test: each message of a transfer takes ten seconds";
     "4B" Extra "TestSilentPeer4B" silent_peer_4b "Test: a group is silent at each stage of a transfer";
+    "4B" Extra "TestLongOutage4B" long_outage_4b "Test: a group is unreachable at each stage of a transfer";
     "4B" Extra "TestSlowController4B" slow_controller_4b "Test: the controller's answers to the groups take ten seconds";
     "4B" Extra "TestRestoredStages4B" restored_stages_4b "Test: snapshots are restored at each stage of a transfer";
 };
 
 /// Goal: a timeout in the clerk or in a handler changes no result.
 /// Method: each request and each reply of a few calls is held for ten seconds in turn. Then the
-/// group or the controller is silent, or cannot commit, for that long.
-/// Error: after a timeout, the clerk returns or takes a new serial number, or the handler answers.
+/// group or the controller is silent, is unreachable, or cannot commit, for that long.
+/// Error: after a timeout or many failed attempts, the clerk returns or takes a new serial number.
+/// Or the handler answers after a timeout.
 async fn slow_group_4b(sim: Sim) {
     let (stage, _) = &Stage::start(&sim, 1, None).await;
     let slow = SlowPeers::new(&sim, stage.cfg.net());
@@ -63,6 +65,14 @@ async fn slow_transfer_4b(sim: Sim) {
 /// Error: a group stops retrying, and then either treats the transfer as finished or stays stuck.
 async fn silent_peer_4b(sim: Sim) {
     transfer_slowly(sim, Slow::Group).await;
+}
+
+/// Goal: a transfer loses nothing and ends, however long the other group is down.
+/// Method: a shard moves back and forth. In each round, all calls between the groups fail for ten
+/// seconds, beginning at a different message of the transfer.
+/// Error: a group gives up after some seconds, or after a number of failed calls.
+async fn long_outage_4b(sim: Sim) {
+    transfer_slowly(sim, Slow::Outage).await;
 }
 
 async fn transfer_slowly(sim: Sim, slow: Slow) {
@@ -105,6 +115,7 @@ async fn check_slow_transfer(stage: &Stage, round: &SlowRound) {
     let mut wanted = stage.get(stage.key).await;
     for group in [B, A] {
         stage.move_to(group).await;
+        let _judging = round.judge_rule();
         let mut client = stage.cfg.make_client();
         round.complete("An Append at the new owner", client.append(stage.key, "+")).await;
         wanted.push('+');
