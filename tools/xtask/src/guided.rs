@@ -91,13 +91,13 @@ pub fn location_of(root: &Path, lab: &Lab, function: &Function) -> Option<(Strin
 
 /// Returns the unit tests that the milestones of `lab` require, each with its file. There are none
 /// unless `root` is a guided handout. A test that was handed out is required even if it has been
-/// deleted, so the original files are unpacked below `cache`.
-pub fn unit_tests_of_milestones(root: &Path, lab: &Lab, cache: &Path) -> Vec<(PathBuf, UnitTest)> {
+/// deleted.
+pub fn unit_tests_of_milestones(root: &Path, lab: &Lab) -> Vec<(PathBuf, UnitTest)> {
     if !is_guided(root) {
         return Vec::new();
     }
     let mut tests = marked_tests(root, lab);
-    let handout = HandoutVersions::open(root, cache);
+    let handout = HandoutVersions::open(root);
     let mut original = handout.map(|it| marked_tests(&it.original, lab)).unwrap_or_default();
     original.retain(|(_, old)| tests.iter().all(|(_, own)| own.name != old.name));
     tests.extend(original);

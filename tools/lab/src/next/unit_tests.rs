@@ -9,7 +9,6 @@ use milestones::{Function, UnitTest};
 use run_protocol::{course::Lab, shell::variables_for_make_command};
 use runner::{
     build::command_for_tests_of_lab,
-    suites,
     workspace::{self, Unwritten},
 };
 
@@ -81,9 +80,7 @@ impl UnitTests {
     pub(super) fn find(lab: &'static Lab) -> Option<Self> {
         let variable = format!(" {}=", lab.solution.to_uppercase());
         let root = workspace::find_root()?;
-        // The build driver has unpacked the handout's original files in this folder.
-        let cache = suites::folder().ok()?.with_file_name("xtask");
-        let waiting = workspace::unit_tests_of_milestones(&root, lab, &cache);
+        let waiting = workspace::unit_tests_of_milestones(&root, lab);
         let mut folders = waiting.first()?.0.strip_prefix(lab.solution_folder).ok()?.iter();
         let target = match (folders.next()?, folders.next()?.to_str()?) {
             (folder, name) if folder == "tests" => {
