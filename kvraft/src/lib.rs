@@ -30,8 +30,8 @@
 //!   serial number until it gets a reply.
 //! * **[`service`]** defines the RPC between clerk and server, and **[`server`]** assembles the
 //!   layers.
-//! * **[`kv`] is the service of this lab**, a map. Nothing else in the crate is
-//!   specific to keys and values, and Lab 4 reuses the whole crate unchanged.
+//! * **[`kv`] is the service of this lab**, a map. Nothing else in the crate is specific to keys
+//!   and values, so Lab 4 reuses these layers unchanged.
 //!
 //! # Why exactly-once execution is hard
 //!

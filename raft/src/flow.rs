@@ -18,7 +18,7 @@ use crate::{
 /// What the leader may send to one follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Flow {
-    /// The follower has answered since we last sent it a request, so it may be sent anything.
+    /// The follower has answered a recent request, so it may be sent anything.
     Open,
     /// The follower may be sent only small requests, until it answers request `since` or a later
     /// one.

@@ -29,7 +29,7 @@ const ENTRY_TAG: Tag = Tag::new("raft::log::Entry");
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
-    // This is `Persister::save`, except that it leaves any waiting for a disk to the backend.
+    // In memory, this saves at once, like `Persister::save`. A backend on a disk waits by itself.
     persister.save_later(Change {
         head: HEAD_TAG.encode(&head).expect("a head can be encoded").into(),
         // Stored entries outside this range are dropped.

@@ -68,7 +68,7 @@
 //! | A number that is too large, or the labs' -1, selects the newest configuration. | `ShardCtrler::config`, [`NEWEST`] |
 //! | A Query sees every change that completed before it. | It goes through the log, in `kvraft::Rsm::submit`. |
 //! | A retried Join is executed once. | `kvraft::session::ExactlyOnce` wraps the controller. |
-//! | The log stays short although servers and clients poll forever. | [`start_server`] enables snapshots, which the course does not require. |
+//! | The log stays short although the groups poll forever. | [`start_server`] enables snapshots, which the course does not require. |
 //!
 //! # What the course leaves open
 //!

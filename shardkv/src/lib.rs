@@ -52,7 +52,7 @@
 //!        data: Departure::Ready
 //!                          ◄──────────── pull(7, 3) ──── the leader retries until it succeeds
 //!                          ──── keys, values, sessions ─►
-//!                                                       log: Install(7, 3): Serving, from here on
+//!                                                       log: Install(7, 3): Serving, if still ours
 //!                          ◄────────── delete(7, 3) ───── only after that is committed
 //!   log: Delete(7, 3): the data is gone
 //!                          ──────────── done ──────────►

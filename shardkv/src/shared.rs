@@ -51,10 +51,10 @@ impl Shared {
             killed: CancellationToken::new(),
             catch_up_target: OnceLock::new(),
         });
-        let (follower, mut controller) = (shared.clone(), shardctrler::Clerk::new(controller));
+        let (poller, mut controller) = (shared.clone(), shardctrler::Clerk::new(controller));
         shared.spawn_until_killed(async move {
-            follower.learn_catch_up_target(&mut controller).await;
-            follower.follow_configurations(controller).await;
+            poller.learn_catch_up_target(&mut controller).await;
+            poller.follow_configurations(controller).await;
         });
         shared.spawn_until_killed(shared.clone().move_shards());
         shared

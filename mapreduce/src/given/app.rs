@@ -1,4 +1,4 @@
-//! The [`Application`] trait: the map and reduce functions that a student writes.
+//! The [`Application`] trait: the map and reduce functions that a job runs.
 
 use std::fs;
 
