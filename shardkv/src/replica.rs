@@ -22,7 +22,7 @@ pub trait GroupReplica: Send + Sync {
     /// Returns the unfinished incoming transfers.
     fn arrivals(&self) -> BTreeMap<TransferId, Arrival>;
 
-    /// Returns whether any client has used one of the shards that the group serves.
+    /// Returns whether any client has used one of the shards that the group serves or has parked.
     fn has_sessions(&self) -> bool;
 
     /// Puts a command into the group's log, and returns its output once this server has applied it.

@@ -155,7 +155,7 @@ impl StepProgress {
         // A failed unit test leaves only an attempt. In a last milestone, `make test-PART` may have
         // refuted the attempt of other code since. An unchecked rule leaves an attempt as it was.
         let is_broken = last.is_some_and(|it| {
-            it.outcome == Outcome::Broken
+            matches!(it.outcome, Outcome::Failed | Outcome::Broken)
                 && (Some(it.code) == self.code || !milestone.is_last_of(self.step))
                 && self.mark_of(milestone) == Mark::Reached
         });

@@ -885,7 +885,11 @@ fn make_progress_does_not_count_a_skipped_test_as_passed() {
             record.save(root, step).expect("it can be written");
         }
     }
-    for text in ["1 passed, 1 skipped", "all 2 tests pass", "not skipped on one seed each."] {
+    for text in [
+        "1 passed, 1 skipped",
+        "all 2 tests pass",
+        "not skipped, the simulated ones on one seed each.",
+    ] {
         workspace.assert_exit_code_and_output(0, "make progress", text);
     }
     workspace.assert_exit_code_and_output(0, "make progress", "pass, apart from skipped tests.");

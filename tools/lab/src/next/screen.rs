@@ -240,9 +240,13 @@ fn seeds_of_official_tests(checker: &Checker) -> Option<Row> {
     let mut steps: Vec<_> = checker.seed_counts.iter().map(|(step, _)| *step).collect();
     let lab = steps.first()?.lab();
     steps.sort_by_key(|step| lab.steps().position(|other| other == *step));
+    steps.dedup();
     let names = steps.iter().map(|step| step.name).collect::<Vec<_>>().join(", ");
     let counts = checker.seed_counts.iter().flat_map(|(_, it)| [it.fewest, it.most]);
-    let text = format!("The official tests of {names} pass on {}.", SeedCounts::of(counts));
+    let has_skips = checker.unchecked.iter().any(|it| it.subject == Subject::Official);
+    let (which, counts) =
+        (if has_skips { " that were not skipped" } else { "" }, SeedCounts::of(counts));
+    let text = format!("The simulated official tests of {names}{which} pass on {counts}.");
     lab.programs.is_empty().then(|| Label::Note.row(text))
 }
 

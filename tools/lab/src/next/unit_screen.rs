@@ -116,8 +116,9 @@ pub(super) fn note(tests: &UnitTests) -> Option<Row> {
         NoResult::CompileError => {
             return Some(Label::Note.row(format!(
                 "`{}` does not compile, so the unit tests check nothing. If you have left our \
-                 design, run `make next ARGS=--skip={UNIT_TESTS_ID}`.",
-                tests.command()
+                 design, run `make next LAB={} ARGS=--skip={UNIT_TESTS_ID}`.",
+                tests.command(),
+                place.step.lab().name
             )));
         }
         NoResult::Crashes => "crashes",

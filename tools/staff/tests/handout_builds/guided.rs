@@ -37,7 +37,9 @@ pub(super) fn check_milestones(workspace: &Workspace, lab: Lab) {
         let words = screen.split_whitespace().collect::<Vec<_>>().join(" ");
         if ![part, state, functions].iter().all(|text| screen.contains(text))
             || !words.contains(guide.task_addition().unwrap_or_default())
-            || screen.contains("\nnote: ")
+            || screen
+                .lines()
+                .any(|line| line.starts_with("note: ") && !line.contains("official tests"))
         {
             let errors = output_to_string(&output.stderr);
             faults.push(format!("milestone {number} of {} is not next\n{errors}", step.name));

@@ -41,7 +41,7 @@ fn the_official_tests_get_more_seeds_before_their_part_is_ticked() {
     assert!(workspace.progress().needs_more_seeds());
 
     workspace.edit(RAFT, &source("TestSecond2A:2?", "skip"));
-    let counts = "The official tests of 2A pass on 10 to 20 seeds each.";
+    let counts = "The simulated official tests of 2A pass on 10 to 20 seeds each.";
     assert_contains_all(&workspace.expect(0, "next 2A --seed=10"), &[counts]);
     assert_eq!(workspace.seeds_of("TestFirst2A"), Vec::from_iter(10..30));
     assert_contains_all(&workspace.expect(0, "next 2A"), &[counts]);

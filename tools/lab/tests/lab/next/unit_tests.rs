@@ -182,6 +182,7 @@ fn a_test_that_crashes_or_hangs_costs_its_own_tick_and_hides_no_other_failure() 
         // This fails `indirect`, which runs after `direct`.
         edit(&workspace, "now + 2", "TERM.set(1);", "");
         assert_contains_all(&workspace.expect(1, "next 2A"), &["`next_deadline` in "]);
+        assert_eq!(workspace.progress().standing_of_milestone(first), Standing::Open);
         edit(&workspace, "now + 1", "TERM.set(7);", "");
         assert_contains_all(&workspace.expect(1, "next 2A"), &["`observe_term` in "]);
     }
