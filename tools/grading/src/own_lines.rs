@@ -21,10 +21,10 @@ pub(super) const COPIED_LINES_MIN: usize = 20;
 /// The percentage of a student's own lines that must be shared to count as copying.
 pub(super) const COPIED_LINES_PERCENT_MIN: usize = 50;
 
-/// The sources of the MapReduce for real jobs, which was the reference solution in 4f94beab.
+/// The sources of the MapReduce for real jobs, which is another solution of Lab 1.
 const MAPREDUCE_JOBS_FOLDER: &str = "real/mapreduce-jobs";
-/// The [`hash_line`] of the lines that earlier guided handouts gave away, in hexadecimal. They are
-/// those of Lab 1 in 4f94beab, and those of 8f9fa17e and 6c22908e that are not in the workspace.
+/// The [`hash_line`] of the lines that the labs and the blank labs had in the last release, 6c22908e,
+/// and no longer have, in hexadecimal. A started lab keeps them after an update.
 const FORMER_HANDOUT_LINES: &str = include_str!("former-handout-lines.txt");
 
 /// Like [`line_hashes`], but leaves out the [`FORMER_HANDOUT_LINES`].
@@ -162,25 +162,21 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_the_guided_lab_4b_of_8f9fa17e_gave_away_does_not_count() {
-        let given = "pub trait Replicated: SourceCalls + Send + Sync + 'static {";
-        let files = Files::from([("shardkv/src/generic.rs".into(), given.into())]);
+    fn a_line_that_the_last_release_gave_away_does_not_count() {
+        let given = "pub(crate) fn last_durable_index(&self) -> Index {";
+        let files = Files::from([("raft/src/state.rs".into(), given.into())]);
         assert!(hash_line(given).is_some());
         assert_eq!(student_line_hashes(&files, &Files::new()), [0; 0]);
     }
 
-    /// The guided handout of 4f94beab had all of `checkpoint.rs`, but no body of the scheduler.
     #[test]
-    fn only_the_solution_in_mapreduce_jobs_counts_as_copied() {
+    fn the_solution_in_mapreduce_jobs_counts_as_copied() {
         let root = handout::find_workspace_root().expect("the tests run in the workspace");
         let pristine = crate::scratch::read_original_files(&root).expect("it can be read");
-        let note = |name: &str| {
-            let text = std::fs::read(root.join(MAPREDUCE_JOBS_FOLDER).join("src").join(name));
-            let files = Files::from([("mapreduce/src/lib.rs".into(), text.expect("it exists"))]);
-            copied_solution_note(&files, Lab::MAPREDUCE, &pristine, &root)
-        };
-        assert!(note("scheduler.rs").is_some_and(|note| note.ends_with(MAPREDUCE_JOBS_FOLDER)));
-        assert_eq!(note("checkpoint.rs"), None);
+        let text = fs::read(root.join(MAPREDUCE_JOBS_FOLDER).join("src/scheduler.rs"));
+        let files = Files::from([("mapreduce/src/lib.rs".into(), text.expect("it exists"))]);
+        let note = copied_solution_note(&files, Lab::MAPREDUCE, &pristine, &root);
+        assert!(note.is_some_and(|note| note.ends_with(MAPREDUCE_JOBS_FOLDER)));
     }
 
     /// Copies of our solutions are recognized, and students who started from a handout are not
