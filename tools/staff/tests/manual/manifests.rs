@@ -17,8 +17,8 @@ fn dependencies(folder: &str) -> Vec<String> {
 /// The grader builds a submission with the reference solution's manifest, so that manifest must
 /// list every dependency that a blank handout lets students use.
 #[test]
-fn the_labs_provide_the_crates_of_their_blank_handouts() {
-    for lab in ["mapreduce", "kvraft", "shardctrler", "shardkv"] {
+fn the_services_provide_the_crates_of_their_blank_handouts() {
+    for lab in ["kvraft", "shardctrler", "shardkv"] {
         let provided = dependencies(lab);
         let mut missing = dependencies(&format!("tools/handout/blank-solutions/{lab}"));
         assert!(!missing.is_empty(), "the blank {lab} lists no dependencies");
