@@ -14,9 +14,9 @@ class=$PWD/submissions
     unpatched-reference empty-heartbeats raft-any-log-gets-votes raft-followers-do-not-save)
 cd "$class"
 
-for name in classic stand-in; do
-    mkdir "$name" && cp -rL "$labs/tests/solutions/$name-raft" "$name/raft"
-done
+mkdir classic stand-in
+cp -rL "$labs/tests/solutions/classic-raft" classic/raft
+cp -rL "$labs/tests/stand-in-raft" stand-in/raft
 for style in blank guided; do
     (cd "$labs" && "$lab" handout --lab 2 --style "$style" "$class/handout-$style" > /dev/null)
 done

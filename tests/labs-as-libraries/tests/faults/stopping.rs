@@ -54,7 +54,14 @@ fn the_other_servers_take_over_after_a_panic() {
         run(async {
             let cluster = Cluster::<Fragile>::start(1, Some(200));
             let mut clerk = cluster.clerk();
+            // One server falls behind, so that it has to restore a snapshot.
+            cluster.wiring.connect_only(&[0, 1]);
+            for _ in 0..50 {
+                clerk.submit(()).await;
+            }
             PANICS_IN.set(Some(method));
+            cluster.wiring.connect_only(&Vec::from_iter(0..SERVERS));
+            sleep_ms(1000).await;
             for _ in 0..50 {
                 clerk.submit(()).await;
             }
