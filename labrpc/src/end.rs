@@ -33,8 +33,8 @@ enum Delivery {
     Network(Arc<Shared>, usize),
     /// The simulated network of another process, and this end's number there.
     Carrier(Arc<dyn Carrier>, u64),
-    /// A replacement for the simulated network.
-    Transport(Arc<dyn Transport>),
+    /// A replacement for the simulated network. For `is_lenient`, see [`End::lenient`].
+    Transport { transport: Arc<dyn Transport>, is_lenient: bool },
 }
 
 /// Passes calls from a process that has no simulated network to the process that runs the network.
@@ -72,13 +72,21 @@ impl End {
 
     /// Creates an end whose calls are delivered by `transport`.
     pub fn over(transport: Arc<dyn Transport>) -> Self {
-        End(Delivery::Transport(transport))
+        End(Delivery::Transport { transport, is_lenient: false })
     }
 
     /// Returns the transport of an end that [`End::over`] has created.
     pub fn transport(&self) -> Option<&dyn Transport> {
-        let Delivery::Transport(transport) = &self.0 else { return None };
+        let Delivery::Transport { transport, .. } = &self.0 else { return None };
         Some(&**transport)
+    }
+
+    /// Returns a clone of this end on which [`ClientEnd::strict`] has no effect. A server gives
+    /// such ends to the clerks inside it, so that a faulty peer cannot stop the server.
+    #[must_use]
+    pub fn lenient(&self) -> End {
+        let Delivery::Transport { transport, .. } = &self.0 else { return self.clone() };
+        End(Delivery::Transport { transport: transport.clone(), is_lenient: true })
     }
 
     pub(crate) fn new(shared: Arc<Shared>, id: usize) -> Self {
@@ -142,7 +150,7 @@ impl End {
                 shared.lock_state().server_name(*id).map(str::to_owned)
             }
             Delivery::Carrier(carrier, number) => carrier.server_name(*number),
-            Delivery::Transport(transport) => transport.server_name(),
+            Delivery::Transport { transport, .. } => transport.server_name(),
         }
     }
 }
@@ -271,11 +279,12 @@ where
                 drop(request);
                 reply.await.ok()
             }
-            Delivery::Transport(transport) => {
-                let reply = transport.call(service, context, bytes, self.is_strict);
+            Delivery::Transport { transport, is_lenient } => {
+                let is_strict = self.is_strict && !is_lenient;
+                let reply = transport.call(service, context, bytes, is_strict);
                 drop(request);
                 let reply = reply.await.ok_or_else(no_answer)?;
-                return decode_reply(&**transport, reply, self.is_strict).ok_or_else(no_answer);
+                return decode_reply(&**transport, reply, is_strict).ok_or_else(no_answer);
             }
         };
         let reply = reply.ok_or_else(no_answer)?;

@@ -3,7 +3,7 @@
 use std::{io, slice, sync::Arc, time::Duration};
 
 use labrpc::End;
-use labrpc_tcp::{Wire, guarded_end, lenient_end, local_end};
+use labrpc_tcp::{Wire, guarded_end, local_end};
 use raft::{ServerId, Term};
 use raft_durable::DurableRaft;
 use redis_front_end::{Batch, ClientOptions, Dispatcher, Group, SLOTS, ShutdownLock, Store};
@@ -40,7 +40,7 @@ impl KvStore {
                 async move { raft.verify_peer(server).await }
             })
         };
-        let group = group.iter().enumerate().map(verified).map(|end| lenient_end(&end)).collect();
+        let group = group.iter().enumerate().map(verified).map(|end| end.lenient()).collect();
         KvStore { raft, local, group, members: Members::default() }
     }
 }

@@ -17,7 +17,6 @@ pub(crate) enum CallFailure {
 }
 
 /// Where the calls of an end go.
-#[derive(Clone)]
 pub(crate) enum Destination {
     Tcp(Arc<ServerConnections>),
     /// A server in this process.
@@ -28,10 +27,15 @@ pub(crate) enum Destination {
 
 impl Destination {
     pub(crate) fn into_end(self) -> End {
-        End::over(Arc::new(RealTransport { destination: self, is_lenient: false }))
+        End::over(Arc::new(self))
     }
 
-    async fn call(
+    /// Returns the destination of `end`, or `None` if the end belongs to a simulated network.
+    fn of(end: &End) -> Option<&Destination> {
+        (end.transport()? as &dyn Any).downcast_ref()
+    }
+
+    async fn deliver(
         &self,
         service: Arc<str>,
         context: Context,
@@ -42,9 +46,9 @@ impl Destination {
             Destination::Local(server) => call_local(server, &service, context, request).await,
             Destination::Routed(route) => {
                 let end = route().await.ok_or(CallFailure::NoReply)?;
-                let transport = RealTransport::of(&end)
+                let destination = Destination::of(&end)
                     .expect("labrpc: a route must not lead to a simulated network");
-                Box::pin(transport.destination.call(service, context, request)).await
+                Box::pin(destination.deliver(service, context, request)).await
             }
         }
     }
@@ -62,21 +66,7 @@ fn call_local(
     handler.map(|reply| reply.map_err(CallFailure::UnreadableReply))
 }
 
-/// The transport of every end that this crate creates.
-struct RealTransport {
-    destination: Destination,
-    /// See [`lenient_end`].
-    is_lenient: bool,
-}
-
-impl RealTransport {
-    /// Returns the transport of `end`, or `None` if the end belongs to a simulated network.
-    fn of(end: &End) -> Option<&RealTransport> {
-        (end.transport()? as &dyn Any).downcast_ref()
-    }
-}
-
-impl Transport for RealTransport {
+impl Transport for Destination {
     fn call(
         &self,
         service: &str,
@@ -90,23 +80,23 @@ impl Transport for RealTransport {
             }
             reply.ok()
         };
-        match &self.destination {
+        match self {
             // Most commands of a leader's clients take this path, which needs no copy of the name
             // and has a much smaller future.
             Destination::Local(server) => {
                 call_local(server, service, context, request).map(report_failure).boxed()
             }
-            other => other.call(service.into(), context, request).map(report_failure).boxed(),
+            other => other.deliver(service.into(), context, request).map(report_failure).boxed(),
         }
     }
 
     fn report_unreadable_reply(&self, problem: &str, is_strict: bool) {
-        assert!(!is_strict || self.is_lenient, "labrpc: {problem}");
+        assert!(!is_strict, "labrpc: {problem}");
         tracing::warn!("{problem}");
     }
 
     fn server_name(&self) -> Option<String> {
-        match &self.destination {
+        match self {
             Destination::Tcp(link) => Some(link.server_name().to_string()),
             Destination::Local(_) | Destination::Routed(_) => None,
         }
@@ -135,7 +125,7 @@ where
     F: Future<Output = bool> + Send + 'static,
 {
     let end = end.clone();
-    if RealTransport::of(&end).is_none() {
+    if Destination::of(&end).is_none() {
         return end;
     }
     routed_end(move || {
@@ -144,24 +134,11 @@ where
     })
 }
 
-/// Returns a clone of `end` on which [`strict`](labrpc::ClientEnd::strict) has no effect, unless
-/// the end belongs to a simulated network. A server gives such ends to the clerks inside it, so
-/// that a faulty peer cannot stop the server.
-pub fn lenient_end(end: &End) -> End {
-    let Some(RealTransport { destination, .. }) = RealTransport::of(end) else {
-        return end.clone();
-    };
-    End::over(Arc::new(RealTransport { destination: destination.clone(), is_lenient: true }))
-}
-
 /// Returns an end to the same server whose requests do not wait behind those of `end`. An end that
 /// has no connections is only cloned.
 pub fn end_with_own_connections(end: &End) -> End {
-    match RealTransport::of(end) {
-        Some(&RealTransport { destination: Destination::Tcp(ref link), is_lenient }) => {
-            let destination = Destination::Tcp(link.unconnected_copy());
-            End::over(Arc::new(RealTransport { destination, is_lenient }))
-        }
+    match Destination::of(end) {
+        Some(Destination::Tcp(link)) => Destination::Tcp(link.unconnected_copy()).into_end(),
         _ => end.clone(),
     }
 }

@@ -65,7 +65,7 @@ use std::{
     time::Duration,
 };
 
-pub use ends::{end_with_own_connections, guarded_end, lenient_end, local_end, routed_end};
+pub use ends::{end_with_own_connections, guarded_end, local_end, routed_end};
 pub use frames::Wire;
 pub use greeting::{BadName, PROTOCOL};
 pub use listener::{Listener, next_connection, peek_first_byte};

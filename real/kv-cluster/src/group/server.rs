@@ -7,7 +7,6 @@ use futures::{FutureExt, future::BoxFuture};
 use kvraft::{NotLeader, session::Request};
 use kvraft_durable::DurableRsm;
 use labrpc::{ClientEnd, End, Service};
-use labrpc_tcp::lenient_end;
 use raft::Raft;
 use raft_durable::DurableRaft;
 use shardctrler::ConfigNum;
@@ -57,7 +56,7 @@ impl GroupServer {
         let (name, machine) = (peers[me].server_name().unwrap_or_default(), GroupMachine::new(gid));
         let rsm = DurableRsm::on_storage(peers, me, persister, raft_state_bytes_max, machine);
         // An unreadable reply of the controller must not stop this server.
-        let controller: Vec<End> = controller.iter().map(lenient_end).collect();
+        let controller: Vec<End> = controller.iter().map(End::lenient).collect();
         let destination = rsm.clone();
         let source = Arc::new(move |name: &str| Source::end(make_end(name), destination.clone()));
         let lab = Shared::start_tasks(DurableReplica(rsm.clone()), gid, name, &controller, source);
