@@ -4,7 +4,7 @@
 use std::{
     collections::BTreeSet,
     sync::{
-        Arc, Mutex,
+        Arc, Mutex, Once,
         atomic::{AtomicU32, Ordering},
     },
     time::Duration,
@@ -36,6 +36,13 @@ fn start(group: &Group, i: usize) -> Vec<End> {
 /// Like `start`, but the server reports `state` as its term and role. When the server is killed, it
 /// saves "last words".
 fn start_with_state(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
+    // `tracing` disables an event in all threads if its first use is on a thread without a
+    // subscriber. So every thread needs one before any test can crash a server.
+    static SUBSCRIBER: Once = Once::new();
+    SUBSCRIBER.call_once(|| {
+        let subscriber = tracing_subscriber::registry();
+        tracing::subscriber::set_global_default(subscriber).expect("it is the only one");
+    });
     let (storage, ends) = (group.prepare_persister_for_start(i), group.create_server_endpoints(i));
     let last = storage.clone();
     let controls = ServerControls {
@@ -124,10 +131,6 @@ impl<S: Subscriber> Layer<S> for CrashObserver {
 #[tokio::test(start_paused = true)]
 async fn a_crash_is_reported_after_the_server_is_cut_off() {
     let group = Group::new(&Sim::new_without_watchdog(1), 2);
-    // `tracing` disables an event whose first use is on a thread without a subscriber, until the
-    // next subscriber is created. So that use must not come later, from another test.
-    start(&group, 0);
-    group.crash(0);
     let ends = [start(&group, 0).remove(1), start(&group, 1).remove(0)].to_vec();
     group.connect(0);
     group.connect(1);
