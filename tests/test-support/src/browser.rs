@@ -1,17 +1,22 @@
 //! Loads a page in a real browser. If none is installed, prints a note and loads nothing.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 
 /// The time limit for a browser to start, load a page and print it. It usually needs a second.
 const PAGE_LOAD_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Returns the browser that the environment variable `CHROMIUM` names, or else the first browser on
-/// the `PATH` that can be started.
+/// the `PATH` that can be started. The headless shell comes first, because it has the same engine
+/// and starts much faster.
 fn find_browser() -> Option<PathBuf> {
     let named = std::env::var_os("CHROMIUM").map(PathBuf::from);
-    let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
+    let usual = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"]
+        .map(PathBuf::from);
     let starts = |program: &PathBuf| {
         let quiet = Command::new(program)
             .arg("--version")
@@ -52,6 +57,14 @@ pub(crate) fn headless_arguments(directory: &Path) -> Vec<String> {
     arguments
 }
 
+/// Kills a browser and its descendants, because the child may be only a script that has started it.
+pub(crate) fn kill_browser(browser: &Child) {
+    for process in crate::descendants(browser.id()).into_iter().chain([browser.id()]) {
+        // The process may have exited already.
+        kill(Pid::from_raw(process.cast_signed()), Signal::SIGKILL).ok();
+    }
+}
+
 /// Loads a page, passing the options in `more` to the browser. Returns the DOM after the scripts
 /// have run, and the browser's log. If there is no browser, prints a note and returns `None`.
 pub fn load_page_in_browser(
@@ -79,7 +92,7 @@ pub fn load_page_in_browser(
             break status;
         }
         if begin.elapsed() > PAGE_LOAD_TIMEOUT {
-            child.kill().expect("a child of ours");
+            kill_browser(&child);
         }
         std::thread::sleep(Duration::from_millis(20));
     };

@@ -15,7 +15,7 @@ use nix::{sys::stat::Mode, unistd::mkfifo};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::browser::{find_browser_or_note_skip, headless_arguments};
+use super::browser::{find_browser_or_note_skip, headless_arguments, kill_browser};
 
 /// A shell command that starts the browser with the two DevTools pipes on file descriptors 3 and 4,
 /// where the browser expects them.
@@ -35,8 +35,7 @@ pub struct BrowserPage {
 
 impl Drop for BrowserPage {
     fn drop(&mut self) {
-        // The browser may have exited already.
-        self.browser.kill().ok();
+        kill_browser(&self.browser);
         self.browser.wait().ok();
     }
 }

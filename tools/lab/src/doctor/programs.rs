@@ -121,7 +121,8 @@ fn check_gnu_make() -> CheckResult {
 /// Looks for the browser in the same places as the tests of the HTML pages do.
 fn check_chromium() -> CheckResult {
     let named = env::var_os("CHROMIUM").map(PathBuf::from);
-    let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
+    let usual = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"]
+        .map(PathBuf::from);
     match named.into_iter().chain(usual).find_map(|program| version_line(&program)) {
         Some(version) => CheckResult::ok("chromium", version),
         None => CheckResult::missing_optional(
