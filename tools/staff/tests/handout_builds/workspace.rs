@@ -10,7 +10,11 @@ use run_protocol::course::Edition;
 use runner::build;
 use staff::handout::{Handout, HandoutScope, Lab, find_workspace_root};
 use test_support::output_to_string;
-use xtask::{cargo::Metadata, files::FolderSynchronizer, freshness};
+use xtask::{
+    cargo::Metadata,
+    files::{FolderSynchronizer, create_target_folder},
+    freshness,
+};
 
 use crate::commands::run_make;
 
@@ -69,6 +73,10 @@ impl Workspace {
     /// Copies the reference's compiled crates, and checks that the framework then needs no build.
     fn reuse_build_of_reference(&self) {
         self.write_handout(&HandoutScope::course(Edition::default()));
+        // `make` would compile its driver again. Its name is a checksum of its sources.
+        let drivers = test_support::build_programs_once().with_file_name("xtask");
+        create_target_folder(&self.target).expect("the folder is writable");
+        run(Command::new("cp").arg("-R").arg(drivers).arg(&self.target));
         run_make(self, 0, &["reuse", &setting("FROM", &self.reference)]);
         let printed = self.run_cargo(&build::cargo_build_arguments(&["lab"]));
         assert!(!printed.contains("Compiling"), "the reference's build is not reused:\n{printed}");
