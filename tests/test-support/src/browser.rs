@@ -1,10 +1,11 @@
 //! Loads a page in a real browser. If none is installed, prints a note and loads nothing.
 
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
 /// The time limit for a browser to start, load a page and print it. It usually needs a second.
@@ -57,12 +58,10 @@ pub(crate) fn headless_arguments(directory: &Path) -> Vec<String> {
     arguments
 }
 
-/// Kills a browser and its descendants, because the child may be only a script that has started it.
+/// Kills the process group of a browser, because the child may be only a script that has started it.
 pub(crate) fn kill_browser(browser: &Child) {
-    for process in crate::descendants(browser.id()).into_iter().chain([browser.id()]) {
-        // The process may have exited already.
-        kill(Pid::from_raw(process.cast_signed()), Signal::SIGKILL).ok();
-    }
+    // The browser may have exited already.
+    killpg(Pid::from_raw(browser.id().cast_signed()), Signal::SIGKILL).ok();
 }
 
 /// Loads a page, passing the options in `more` to the browser. Returns the DOM after the scripts
@@ -84,6 +83,7 @@ pub fn load_page_in_browser(
         .stdin(Stdio::null())
         .stdout(file(&dom))
         .stderr(file(&log))
+        .process_group(0)
         .spawn()
         .expect("a browser that just printed its version");
     let begin = Instant::now();

@@ -7,6 +7,7 @@ use std::{
     collections::HashSet,
     fs::{File, OpenOptions},
     io::{BufRead, BufReader, Write},
+    os::unix::process::CommandExt,
     path::Path,
     process::{Child, Command, Stdio},
 };
@@ -73,6 +74,8 @@ impl BrowserPage {
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
+            // After Ctrl-C, the browser exits because its pipes are closed.
+            .process_group(0)
             .spawn()
             .expect("a shell");
         let mut visit = BrowserPage {
