@@ -75,8 +75,10 @@ impl Workspace {
         self.write_handout(&HandoutScope::course(Edition::default()));
         // `make` would compile its driver again. Its name is a checksum of its sources.
         let drivers = test_support::build_programs_once().with_file_name("xtask");
-        create_target_folder(&self.target).expect("the folder is writable");
-        run(Command::new("cp").arg("-R").arg(drivers).arg(&self.target));
+        if drivers.exists() {
+            create_target_folder(&self.target).expect("the folder is writable");
+            run(Command::new("cp").arg("-R").arg(drivers).arg(&self.target));
+        }
         run_make(self, 0, &["reuse", &setting("FROM", &self.reference)]);
         let printed = self.run_cargo(&build::cargo_build_arguments(&["lab"]));
         assert!(!printed.contains("Compiling"), "the reference's build is not reused:\n{printed}");
