@@ -58,7 +58,8 @@ pub(crate) fn headless_arguments(directory: &Path) -> Vec<String> {
     arguments
 }
 
-/// Kills the process group of a browser, because the child may be only a script that has started it.
+/// Kills a browser's whole process group. Debian starts the headless shell from a script, so killing
+/// only `browser` would end that script and leave the browser running.
 pub(crate) fn kill_browser(browser: &Child) {
     // The browser may have exited already.
     killpg(Pid::from_raw(browser.id().cast_signed()), Signal::SIGKILL).ok();

@@ -74,7 +74,8 @@ impl BrowserPage {
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            // After Ctrl-C, the browser exits because its pipes are closed.
+            // `kill_browser` needs this group. Ctrl-C does not reach it, but the browser exits when
+            // the test's end of the pipes is closed.
             .process_group(0)
             .spawn()
             .expect("a shell");

@@ -73,7 +73,8 @@ impl Workspace {
     /// Copies the reference's compiled crates, and checks that the framework then needs no build.
     fn reuse_build_of_reference(&self) {
         self.write_handout(&HandoutScope::course(Edition::default()));
-        // `make` would compile its driver again. Its name is a checksum of its sources.
+        // Copy the compiled build driver, so that `make` need not compile it again. A driver is named
+        // after a checksum of its sources, so `make` cannot run an outdated copy.
         let drivers = test_support::build_programs_once().with_file_name("xtask");
         if drivers.exists() {
             create_target_folder(&self.target).expect("the folder is writable");
